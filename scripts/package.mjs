@@ -34,7 +34,7 @@ const ATOMIC = 'libatomic.so.1';
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 const [architecture = process.arch] = process.argv.slice(2);
 const machine = MACHINES[architecture] ?? stop(`${architecture} is none of ${Object.keys(MACHINES).join(', ')}`);
-const { name, version, description, license, config } = readJson('package.json');
+const { name, version, description, license, config, files } = readJson('package.json');
 const title = `${name}-${version}-linux-${architecture}`;
 const folder = `${OUTPUT}/${title}`;
 
@@ -44,7 +44,7 @@ cpSync(`node_modules/classic-level/prebuilds/${machine.level}`, `${folder}/dist/
 const starter = `${folder}/dist/starter-linux-${architecture}`;
 run(`${machine.triple}-gcc`, '-O2', '-s', '-static', '-o', starter, 'src/executors/shell/starter.c');
 cpSync('web/dist', `${folder}/web/dist`, { recursive: true, filter: (file) => !file.endsWith('/built') });
-for (const file of ['LICENSE', 'README.md', 'CHANGELOG.md']) cpSync(file, `${folder}/${file}`);
+addManual();
 writeJson(`${folder}/package.json`, { name, version, description, license, type: 'module' });
 cpSync('deploy/package/carillon', `${folder}/bin/carillon`);
 process.env.SOURCE_DATE_EPOCH ??= run('git', 'log', '-1', '--format=%ct').trim();
@@ -65,6 +65,14 @@ for (const file of made) {
   const [digest] = run('sha256sum', file).split(' ');
   writeFileSync(`${file}.sha256`, `${digest}  ${basename(file)}\n`);
   console.log(file);
+}
+
+/** The README and all that its links lead to: what the package for npm has beside the program. */
+function addManual() {
+  const paths = files.filter((path) => !path.split(/[!/]/).includes('dist'));
+  // Python leaves its cache beside examples that were tried.
+  const filter = (file) => basename(file) !== '__pycache__';
+  for (const path of paths) cpSync(path, `${folder}/${path}`, { recursive: true, filter });
 }
 
 /** Node from npm, without the names that only debuggers read. */

@@ -8,11 +8,22 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
+import { deadLinks } from '../helpers/markdown.ts';
 
 const file = process.env['CARILLON_PACKAGE'];
+const skip = file === undefined && 'needs CARILLON_PACKAGE, the path of a .deb';
+
+test('each link of the pages in a package leads to a file', { skip }, async (t) => {
+  const root = mkdtempSync(join(tmpdir(), 'carillon-files-'));
+  t.after(() => rmSync(root, { recursive: true, force: true }));
+
+  execFileSync('dpkg-deb', ['--extract', file ?? '', root]);
+
+  assert.deepEqual(await deadLinks(join(root, 'usr/lib/carillon/package')), []);
+});
 
 test('on a Debian without Node a package leads to a job, is upgraded under one that runs, and leaves nothing', {
-  skip: file === undefined && 'needs CARILLON_PACKAGE, the path of a .deb',
+  skip,
 }, (t) => {
   const root = mkdtempSync(join(tmpdir(), 'carillon-debian-'));
   t.after(() => rmSync(root, { recursive: true, force: true }));

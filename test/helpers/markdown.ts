@@ -1,10 +1,27 @@
 /** What tests read out of the documents. */
+import { existsSync } from 'node:fs';
+import { readdir, readFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 
 /** Where the links of a page lead that are relative to it; what stands in code is no link. */
 export function linksOf(text: string): string[] {
   const prose = text.replace(/^```[\s\S]*?^```/gm, '').replace(/`[^`\n]*`/g, '');
   const targets = [...prose.matchAll(/\]\(([^)\s]+)\)/g)].map(([, target = '']) => target);
   return targets.filter((target) => !/^[a-z]+:/.test(target));
+}
+
+/** Links of the pages below a folder that lead to no file. */
+export async function deadLinks(folder: string): Promise<string[]> {
+  const files = await readdir(folder, { recursive: true });
+  const pages = files.filter((file) => file.endsWith('.md') && !file.includes('node_modules'));
+  const dead: string[] = [];
+  for (const page of pages) {
+    for (const target of linksOf(await readFile(join(folder, page), 'utf8'))) {
+      const [path = ''] = target.split('#');
+      if (!existsSync(join(folder, path === '' ? page : join(dirname(page), path)))) dead.push(`${page}: ${target}`);
+    }
+  }
+  return dead;
 }
 
 export interface ShellBlock {

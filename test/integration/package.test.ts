@@ -7,7 +7,7 @@ import { basename, delimiter, dirname, join } from 'node:path';
 import { describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { carillon, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
-import { linksOf } from '../helpers/markdown.ts';
+import { deadLinks } from '../helpers/markdown.ts';
 import { startNatsServer } from '../helpers/nats-server.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 
@@ -187,16 +187,3 @@ export async function failures(carillon: Connection): Promise<string[]> {
 
 await connect('nowhere').catch((error: unknown) => console.log(error instanceof CodedError ? error.code : error));
 `;
-
-async function deadLinks(folder: string): Promise<string[]> {
-  const files = await readdir(folder, { recursive: true });
-  const pages = files.filter((file) => file.endsWith('.md') && !file.includes('node_modules'));
-  const dead: string[] = [];
-  for (const page of pages) {
-    for (const target of linksOf(await readFile(join(folder, page), 'utf8'))) {
-      const [path = ''] = target.split('#');
-      if (!existsSync(join(folder, path === '' ? page : join(dirname(page), path)))) dead.push(`${page}: ${target}`);
-    }
-  }
-  return dead;
-}
