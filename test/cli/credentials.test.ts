@@ -43,6 +43,14 @@ for (const [what, env] of [
   });
 }
 
+test('a refusal names the command that prints the token, without the flags that this command does not take', async () => {
+  const { cli, url } = await serve({ apiToken: TOKEN });
+
+  const { error } = await cli(['job', 'list', '--url', url]);
+
+  assert.match(error, /--join.*: export CARILLON_TOKEN=\$\(carillon cluster token KEY_FILE\)\n$/);
+});
+
 for (const [what, text] of [
   ['JSON', '{"jobs": 1}\n{"name": "a"}\n'],
   ['bytes', 'geheim\u0000ü'],

@@ -62,7 +62,9 @@ const NAMES: OptionNames = {
   url: '--url or CARILLON_URL',
   cluster: '--cluster or CARILLON_CLUSTER',
   natsCreds: '--nats-creds',
-  token: 'name the file that holds it with --token-file, or set CARILLON_TOKEN to it',
+  token:
+    'name the file that holds it with --token-file, or set CARILLON_TOKEN to it\n' +
+    'if the servers have --join and no --api-token-file: export CARILLON_TOKEN=$(carillon cluster token KEY_FILE)',
 };
 
 /** Servers leave fields at their default out of what they send to earlier command lines, which had no name. */
