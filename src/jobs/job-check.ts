@@ -24,7 +24,7 @@ import type { Schedule } from './schedule.ts';
 import { hiddenSecrets } from './secrets/plain-secrets.ts';
 import { secretNames } from './secrets/references.ts';
 import { formatSize } from './size.ts';
-import { parentField, startsBy } from './starts-by.ts';
+import { isStartedByHandAlone, parentField, startsBy } from './starts-by.ts';
 import { checkTiming, type TimingContext, timingWarnings } from './timing.ts';
 
 export interface JobCheckContext extends TimingContext {
@@ -69,7 +69,7 @@ export function checkJob(job: Job, context: JobCheckContext): JobCheck {
   ];
   if (faults.length > 0 || tags.type === 'fault') return { faults, warnings: [], schedule: timing.schedule };
   const warnings = [
-    ...placementWarnings(job, tags, context),
+    ...placementWarnings(job, tags, timing.schedule, context),
     ...timingWarnings(job, timing, context),
     ...executor.warnings,
     ...shellDoubts(job),
@@ -161,24 +161,37 @@ function checkExecutor(job: Job, { executors, programs }: JobCheckContext): Opti
   return { faults: [fault('executor', job.executor, executors.join(', '), message)], warnings: [] };
 }
 
-function placementWarnings(job: Job, { conditions }: ParsedTags, { nodes, defaultTargets }: JobCheckContext): string[] {
+function placementWarnings(
+  job: Job,
+  { conditions }: ParsedTags,
+  schedule: Schedule | null,
+  { nodes, defaultTargets }: JobCheckContext,
+): string[] {
   if (nodes === null) return [];
   const wanted = Object.entries(conditions);
   const matching = nodes.filter((node) => matchesTags(node, conditions));
   if (!matching.some((node) => hasExecutor(node, job))) {
-    if (job.executor === 'worker' && wanted.length === 0)
-      return ['no program works for this job: runs wait until one does'];
+    const fate = fateWithoutNode(job, schedule);
+    if (job.executor === 'worker' && wanted.length === 0) return [`no program works for this job: ${fate}`];
     const tagged = wanted.length === 0 ? 'has slots' : `matches the tags ${shown(wanted)}`;
     const able = `${wanted.length === 0 ? '' : `${tagged} and `}has the executor ${job.executor}`;
     const lack = matching.length === 0 ? tagged : `${able}${needsText(job.executor)}`;
-    const most = job.startWithinMs === null ? '' : ', for as long as start_within allows';
-    return [`no node that is alive now ${lack}: runs wait until one comes${most}`];
+    return [`no node that is alive now ${lack}: ${fate}`];
   }
   // With one node there is nothing to overlook, nor where `all` is what the job says itself.
   if (nodes.length < 2 || wanted.length > 0 || job.targets !== null || defaultTargets !== 'all') return [];
   const servers = nodes.filter(({ isServer }) => isServer).length;
   const known = servers === 0 ? '' : `, ${servers} of them servers`;
   return [`no tags: runs on all ${nodes.length} nodes${known}; set targets to 1 for one of them`];
+}
+
+/** In words, what the scheduler does: `completeRun` refuses runs by hand, and `startByOf` ends the wait of others. */
+function fateWithoutNode(job: Job, schedule: Schedule | null): string {
+  const hasNextTime = schedule?.type === 'cron' || schedule?.type === 'every';
+  const wait = `wait until one comes${hasNextTime ? ', but a scheduled run is missed at the next nominal time' : ''}`;
+  const fate = job.startWithinMs === null ? wait : 'are missed unless one comes within start_within';
+  if (job.executor === 'worker' || (job.delayMs ?? 0) > 0) return `runs ${fate}`;
+  return `runs by hand are refused${isStartedByHandAlone(job) ? ' until one comes' : `; other runs ${fate}`}`;
 }
 
 const SHOWN_MAX = 200;

@@ -128,25 +128,37 @@ test('a job that runs on all nodes without saying so is warned about', () => {
   assert.deepEqual(checkJob(job({ tags: null }), { ...context, defaultTargets: 1 }).warnings, []);
 });
 
+const WAIT = 'wait until one comes, but a scheduled run is missed at the next nominal time';
+const FATE = `runs by hand are refused; other runs ${WAIT}`;
+
 test('a job that no live node can run is warned about', () => {
-  const missed = 'runs wait until one comes';
   const tags = { my_role: 'web:1', dc: 'dc1' };
-  const expected = [`no node that is alive now matches the tags my_role=web, dc=dc1: ${missed}`];
+  const expected = [`no node that is alive now matches the tags my_role=web, dc=dc1: ${FATE}`];
 
   assert.deepEqual(checkJob(job({ tags }), context).warnings, expected);
-  assert.deepEqual(checkJob(job({ tags, startWithinMs: 5_000 }), context).warnings, [
-    `${expected[0]}, for as long as start_within allows`,
-  ]);
   assert.deepEqual(checkJob(job({ tags }), { ...context, nodes: null }).warnings, []);
   assert.deepEqual(checkJob(job({ tags: null }), { ...context, nodes: [] }).warnings, [
-    `no node that is alive now has slots: ${missed}`,
+    `no node that is alive now has slots: ${FATE}`,
   ]);
   const long = checkJob(job({ tags: { dc: 'x'.repeat(5_000) } }), context).warnings.join();
   assert.ok(long.length < 400, long);
 });
 
+for (const [changes, fate] of [
+  [{ schedule: '@manually' }, 'runs by hand are refused until one comes'],
+  [{ schedule: '@manually', delayMs: 5_000 }, 'runs wait until one comes'],
+  [{ schedule: '@at 2027-01-01T00:00:00Z' }, 'runs by hand are refused; other runs wait until one comes'],
+  [{ parentJob: 'other' }, 'runs by hand are refused; other runs wait until one comes'],
+  [{ startWithinMs: 5_000 }, 'runs by hand are refused; other runs are missed unless one comes within start_within'],
+] as const) {
+  test(`without a node a job with ${JSON.stringify(changes)} is told: ${fate}`, () => {
+    const [warning] = checkJob(job({ tags: { dc: 'dc1' }, ...changes }), context).warnings;
+
+    assert.equal(warning, `no node that is alive now matches the tags dc=dc1: ${fate}`);
+  });
+}
+
 test('a job whose executor no live node has is warned about, and told what a node needs for it', () => {
-  const missed = 'runs wait until one comes';
   const executors = [...context.executors, 'backup'];
   const nodes = [{ isServer: true, tags: { my_role: 'web' }, executors }];
   const check = (executor: string, tags: Job['tags'] = null) =>
@@ -154,14 +166,14 @@ test('a job whose executor no live node has is warned about, and told what a nod
 
   assert.deepEqual(check('backup', { my_role: 'web' }), []);
   assert.deepEqual(checkJob(job({ executor: 'backup', tags: null }), { ...context, executors }).warnings, [
-    `no node that is alive now has the executor backup: ${missed}`,
+    `no node that is alive now has the executor backup: ${FATE}`,
   ]);
   assert.deepEqual(checkJob(job({ executor: 'backup' }), { ...context, executors }).warnings, [
-    `no node that is alive now matches the tags my_role=web and has the executor backup: ${missed}`,
+    `no node that is alive now matches the tags my_role=web and has the executor backup: ${FATE}`,
   ]);
   const work = job({ executor: 'worker', executorConfig: {}, tags: null });
   assert.deepEqual(checkJob(work, { ...context, executors: ['worker'] }).warnings, [
-    'no program works for this job: runs wait until one does',
+    `no program works for this job: runs ${WAIT}`,
   ]);
 });
 
