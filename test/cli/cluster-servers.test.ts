@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { node } from '../api/node-view.ts';
 import { statusOf } from '../calls/membership-status.ts';
 import { serve } from './cli.ts';
 
@@ -23,4 +24,22 @@ test('a server that has only just been started is waited for before it is added'
   assert.match(error, /^s4 is not heard yet: waits 20 s for its start\n/);
   assert.equal(code, 0);
   assert.ok(backend.membershipRequests.some(({ type }) => type === 'configure'));
+});
+
+test('a server that the leader does not hear is not listed as alive, though its session still lasts', async () => {
+  const { backend, cli } = await serve();
+  backend.nodeItems = [node('a', 's1', { isLeader: true }), node('b', 's2'), node('c', 's3')];
+  const withoutStatus = await cli(['cluster', 'members']);
+  const status = statusOf(['a', 'b', 'c'], { node: 'c', isActive: false });
+  backend.membershipAnswer = { type: 'done', status, leader: 'a' };
+
+  const members = await cli(['cluster', 'members']);
+  const nodes = await cli(['node', 'list']);
+  const json = await cli(['cluster', 'members', '--json']);
+
+  assert.match(members.out, /^s1 +leader +alive .*\ns2 +server +alive .*\ns3 +server +not heard /m);
+  assert.match(nodes.out, /^s2 +alive .*\ns3 +not heard /m);
+  assert.equal(JSON.parse(json.out)[2].statusText, 'alive');
+  assert.deepEqual([withoutStatus.code, withoutStatus.error], [0, '']);
+  assert.match(withoutStatus.out, /^s3 +server +alive /m);
 });

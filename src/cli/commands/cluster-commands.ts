@@ -1,6 +1,6 @@
 /** What is asked and changed about the cluster as a whole: its nodes, and its shared limits. */
 import type { Command } from 'commander';
-import { type ClientReply, parseItems, parseReply } from '../../client/client.ts';
+import { type Client, type ClientReply, parseItems, parseReply } from '../../client/client.ts';
 import { asks, type ClientFlags, clientGroup, given, textOf } from './client-command.ts';
 import { addKeyCommands } from './cluster-key.ts';
 import { addRecoverCommand } from './cluster-recover.ts';
@@ -13,12 +13,13 @@ export function clusterCommands(): Command {
   asks(
     cluster.command('members').description('list all nodes'),
     () => ({ operation: 'members' }),
-    (reply) => {
+    async (reply, { client }) => {
       const members = parseItems(reply);
+      const unheard = await unheardServers(client, members);
       const rows = members.map((member) => [
         textOf(member['Name']),
         member['is_server'] === true ? (member['is_leader'] === true ? 'leader' : 'server') : 'agent',
-        statusText(member),
+        statusText(member, unheard),
         `${textOf(member['slots_used'])}/${textOf(member['slots'])}`,
         tagsText(member['Tags']),
         textOf(member['address']),
@@ -46,8 +47,23 @@ export function clusterCommands(): Command {
   return cluster;
 }
 
-function statusText({ statusText: status, is_drained: isDrained }: Readonly<Record<string, unknown>>): string {
-  return `${textOf(status)}${isDrained === true ? ', drained' : ''}`;
+type Fields = Readonly<Record<string, unknown>>;
+
+const STATUS_MS = 2_000;
+
+/** Ids of the servers that `cluster status` shows as not heard. As members they stay alive until their session ends. */
+async function unheardServers(client: Client, members: readonly Fields[]): Promise<readonly unknown[]> {
+  if (!members.some((member) => member['is_server'] === true && member['is_leader'] !== true)) return [];
+  // The list is worth showing without the status, which may not come during an election.
+  const reply = await client.call({ operation: 'cluster', timeoutMs: STATUS_MS }).catch(() => undefined);
+  if (reply?.status !== 200) return [];
+  const servers = parseReply(reply)['servers'] as readonly Fields[];
+  return servers.filter(({ alive }) => alive === false).map(({ node }) => node);
+}
+
+function statusText({ id, statusText: status, is_drained: isDrained }: Fields, unheard: readonly unknown[]): string {
+  const shown = status === 'alive' && unheard.includes(id) ? 'not heard' : textOf(status);
+  return `${shown}${isDrained === true ? ', drained' : ''}`;
 }
 
 /** Without what stands in columns of its own. */
@@ -100,10 +116,12 @@ export function operatorCommands(): Command {
   asks(
     node.command('list').description('list all nodes with their executors: a node gets only jobs of these'),
     () => ({ operation: 'members' }),
-    (reply) => {
-      const rows = parseItems(reply).map((member) => [
+    async (reply, { client }) => {
+      const members = parseItems(reply);
+      const unheard = await unheardServers(client, members);
+      const rows = members.map((member) => [
         textOf(member['Name']),
-        statusText(member),
+        statusText(member, unheard),
         executorsText(member['executors']),
       ]);
       return table(['NAME', 'STATUS', 'EXECUTORS'], rows, 'no nodes');
