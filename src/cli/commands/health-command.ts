@@ -13,12 +13,28 @@ export function healthCommand(): Command {
   );
   return acts(health, async ({ client, isJson, print }) => {
     // Without --json what probes see is enough: it needs no token, and an agent has it too.
-    const reply = await client.call({ operation: isJson ? 'health' : 'ready', timeoutMs: 10_000 });
+    const reply = await client
+      .call({ operation: isJson ? 'health' : 'ready', timeoutMs: 10_000 })
+      .catch((error: unknown) => {
+        throw withAgentAdvice(error, client.url);
+      });
     // An unhealthy node answers 503, which is an answer here and no failure.
     const { isHealthy, lines } = read(reply.status === 503 ? reply : accepted(reply, client));
     print(isJson ? `${reply.text}\n` : lines);
     return isHealthy ? 0 : UNHEALTHY;
   });
+}
+
+const AGENT_ADVICE =
+  'an agent serves no HTTP unless it was started with --http-addr, such as 127.0.0.1:8080; ' +
+  'a server tells whether the agent is alive: carillon cluster members --url http://SERVER:8080';
+
+function withAgentAdvice(error: unknown, url: string): unknown {
+  if (!(error instanceof CodedError) || !/^http/i.test(url)) return error;
+  const cause = error.cause as NodeJS.ErrnoException | undefined;
+  return cause?.code === 'ECONNREFUSED'
+    ? new CodedError(error.code, `${error.message}\n${AGENT_ADVICE}`, { cause })
+    : error;
 }
 
 interface Health {
@@ -51,6 +67,11 @@ function readProbe({ status, text }: ClientReply): Health {
       `the answer says nothing of health (status ${status}): does --url lead to Carillon?`,
     );
   }
-  const issues = lines.filter((line) => line.startsWith('[-] ')).map((line) => `  ${line.slice(4)}\n`);
+  const issues = lines.filter((line) => line.startsWith('[-] ')).map((line) => `  ${issueText(line.slice(4))}\n`);
   return { isHealthy, lines: `${isHealthy ? 'healthy' : 'unhealthy'}\n${issues.join('')}` };
+}
+
+/** Only a node that still starts has the check `cluster`, and nothing has failed there. */
+function issueText(check: string): string {
+  return check.replace(/^cluster failed: /, 'waits for its cluster to be ready: ');
 }

@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { openWaitingDoor } from '../../src/cli/node/waiting-door.ts';
+import { FakeBackend, fakeContext } from '../api/fake-backend.ts';
+import { freePort } from '../helpers/free-port.ts';
+import { carillon } from './cli.ts';
+
+test('a server whose cluster still forms is unhealthy, and says that it waits', async () => {
+  const { log, metrics } = fakeContext(new FakeBackend());
+  const door = await openWaitingDoor(
+    { host: '127.0.0.1', port: 0 },
+    {
+      nodeName: 's1',
+      apiToken: null,
+      certificate: null,
+      log,
+      metrics: Object.assign(metrics, { text: async () => '' }),
+    },
+  );
+  after(() => door.close());
+  door.say('the reason');
+
+  const { code, out } = await carillon(['health', '--url', `http://127.0.0.1:${door.address.port}`]);
+
+  assert.deepEqual([code, out], [1, 'unhealthy\n  waits for its cluster to be ready: the reason\n']);
+});
+
+test('if nothing listens for HTTP, health says that an agent does not, and what to type instead', async () => {
+  const address = `127.0.0.1:${await freePort()}`;
+
+  const byHttp = await carillon(['health', '--url', `http://${address}`]);
+  const byNats = await carillon(['health', '--url', `nats://${address}`]);
+
+  assert.deepEqual([byHttp.code, byNats.code], [125, 125]);
+  assert.match(byHttp.error, /nothing listens there.*\nan agent .* --http-addr.* carillon cluster members --url /);
+  assert.doesNotMatch(byNats.error, /agent/);
+});
