@@ -78,6 +78,11 @@ export class NatsConnection {
     return this.#status;
   }
 
+  /** `host:port` of the NATS server at the other end; undefined while it is away. */
+  get server(): string | undefined {
+    return this.#status === 'connected' ? this.#client?.getServer() : undefined;
+  }
+
   /** Goes on at another server of NATS, if there is one. */
   tryOther(): void {
     if (this.#status === 'connected') void this.#client?.reconnect();

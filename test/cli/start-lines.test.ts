@@ -10,7 +10,7 @@ function linesWith(flags: Readonly<Record<string, string>>): { readonly search: 
   const given = { join: 's1', 'cluster-key-file': 'key', 'node-name': 's1', 'data-dir': '/data', ...flags };
   const settings = readSettings('server', { flags: given, environment: {}, file: undefined }, ZONES);
   const { host, port } = settings.http;
-  const node = { url: `http://${host}:${port}`, address: `10.0.0.1:${port}`, directory: '/data' };
+  const node = { url: `http://${host}:${port}`, address: `10.0.0.1:${port}`, directory: '/data', nats: 's2:4280' };
   return {
     search: describeSearch(settings, '0.1.0', '/data'),
     up: describeUp('server', settings, '0.1.0', node),
@@ -50,4 +50,8 @@ test('a server that is alone, or only to be found on this machine, sends nobody 
   assert.doesNotMatch(linesWith({ 'bootstrap-expect': '1' }).search, /next machine/);
   const { search, up } = linesWith({ join: '127.0.0.1' });
   assert.doesNotMatch(search + up, /--join/);
+});
+
+test('a node shows the NATS server that it has reached, and not the one that it was told to join', () => {
+  assert.match(linesWith({ join: 's1' }).up, /^ {2}NATS {3}s2:4280$/m);
 });

@@ -41,6 +41,11 @@ describe('machines that join', { skip: obstacle !== undefined }, () => {
     const s3Again = machines.type('s3', next);
     await s3Again.prints(IS_UP);
     await s1.kill();
+    // An agent that starts meanwhile shows the NATS server that it has reached.
+    await a1.kill();
+    const a1Again = machines.type('a1', 'carillon agent --join s1,s2 --cluster-key-file key');
+    const [, nats = ''] = await a1Again.prints(/^ {2}NATS {3}(.*)\n/m);
+    assert.match(nats, /^(s[23]|10\.78\.0\.[23]):4280$/);
     await machines.wipe('s1');
     const s1Again = machines.type('s1', next);
     const [, replace = ''] = await s1Again.prints(/if it is lost, run: (carillon cluster replace s1)/);

@@ -118,7 +118,7 @@ export async function startAgentNode(
     await member.close();
     log.info('agent has stopped');
   };
-  return { url, address, directory, ended: stop.asked.then(close) };
+  return { url, address, directory, nats: member.connection.server, ended: stop.asked.then(close) };
 }
 
 /** Nothing starts here unless a leader has answered this node within the lease. */

@@ -13,6 +13,8 @@ export interface ClusterNode {
   /** `host:port` where others reach its HTTP; '' without. */
   readonly address: string;
   readonly directory: string;
+  /** `host:port` of the NATS server that it had reached when it was up; undefined: NATS was away just then. */
+  readonly nats: string | undefined;
   /** Resolves when the node has stopped after a signal. */
   readonly ended: Promise<void>;
 }

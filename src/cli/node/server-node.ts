@@ -151,7 +151,8 @@ export async function startServerNode(
   };
   const endWatching = keepLooking({ service, backend, clock, log, moveOn });
   const parts = { http, service, node, member, endRefreshing, endWatching, stop, log };
-  return { url, address, directory, ended: Promise.race([stop.asked, removed]).then(() => close(parts)) };
+  const ended = Promise.race([stop.asked, removed]).then(() => close(parts));
+  return { url, address, directory, nats: member.connection.server, ended };
 }
 
 /** One that was removed stops soon, and answers no reads until then. */

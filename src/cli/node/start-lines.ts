@@ -26,7 +26,7 @@ export function describeUp(
   kind: 'server' | 'agent',
   settings: Shown,
   version: string,
-  { url, address, directory }: Omit<ClusterNode, 'ended'>,
+  { url, address, directory, nats }: Omit<ClusterNode, 'ended'>,
 ): string {
   const { nodeName, cluster, natsUrl, natsPeers } = settings;
   const isJoined = settings.join.length > 0;
@@ -36,7 +36,8 @@ export function describeUp(
     '',
     ...(isJoined && kind === 'server' ? [`Page   ${shownUrl}/ui/`] : []),
     ...(url === '' ? [] : [`HTTP   ${shownUrl}`]),
-    `NATS   ${natsPeers.join(', ') || withoutSecrets(natsUrl)}`,
+    // The peers of the settings are those of the first day, and may be gone.
+    `NATS   ${natsPeers.length === 0 ? withoutSecrets(natsUrl) : (nats ?? natsPeers.join(', '))}`,
     `Data   ${directory}`,
     '',
     // A certificate names the machine and not its loopback address.
