@@ -6,7 +6,7 @@ import { ChildGroup } from './child-group.ts';
 import { type MeasuredProcess, pause, type Target } from './harness.ts';
 import { HttpConnection } from './http-client.ts';
 import { LimitGroups } from './limits.ts';
-import { FUNCTIONS, MAIN, nodeFlags } from './node.ts';
+import { carillon, FUNCTIONS } from './node.ts';
 import { nodeNames, type Shape, USUAL_SHAPE } from './shape.ts';
 
 const START_MS_MAX = 60_000;
@@ -34,8 +34,7 @@ export async function startCluster(shape: Shape = USUAL_SHAPE): Promise<Cluster>
   const worker = ['--tag', 'my_role=web', '--functions-dir', FUNCTIONS];
   const start = (kind: 'server' | 'agent', name: string, own: readonly string[]) => {
     const args = [kind, '--node-name', name, '--data-dir', join(group.directory, name), ...own, ...common];
-    const runtime = [process.execPath, ...nodeFlags(), ...(shape.runtimeFlags ?? [])];
-    group.start(name, limits.command(name, [...runtime, MAIN, ...args]));
+    group.start(name, limits.command(name, [...carillon(shape.runtimeFlags), ...args]));
   };
   const serverSettings = shape.serverSettings ?? (shape.agents > 0 ? ['--slots', '0'] : worker);
   const { servers, agents } = nodeNames(shape);

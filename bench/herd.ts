@@ -5,7 +5,7 @@ import { firesOf } from './fires.ts';
 import { type BenchContext, connectTo, pause, type Target, watchCosts } from './harness.ts';
 import { callJson, type HttpConnection } from './http-client.ts';
 import { Latencies } from './latencies.ts';
-import { allProcesses, processTree } from './processes.ts';
+import { allProcesses, anonymousBytes, processTree } from './processes.ts';
 
 interface Execution {
   readonly scheduled_at: string | null;
@@ -165,13 +165,14 @@ async function readAll(connections: readonly HttpConnection[], jobs: number, fir
 
 /** The most resident memory seen so far: of each process, and of its hosts together. */
 function watchMemory(target: Target): () => readonly { readonly label: string; readonly bytes: number }[] {
-  const peaks = target.processes.map(({ name, pid }) => ({ name, pid, bytes: 0, hostBytes: 0 }));
+  const peaks = target.processes.map(({ name, pid }) => ({ name, pid, bytes: 0, anonymous: 0, hostBytes: 0 }));
   const sample = () => {
     const all = allProcesses();
     for (const peak of peaks) {
       const [node, ...others] = processTree(peak.pid, all);
       const hostBytes = others.reduce((sum, { residentBytes }) => sum + residentBytes, 0);
       peak.bytes = Math.max(peak.bytes, node?.residentBytes ?? 0);
+      peak.anonymous = Math.max(peak.anonymous, anonymousBytes(peak.pid));
       peak.hostBytes = Math.max(peak.hostBytes, hostBytes);
     }
   };
@@ -180,8 +181,9 @@ function watchMemory(target: Target): () => readonly { readonly label: string; r
   return () => {
     clearInterval(timer);
     sample();
-    return peaks.flatMap(({ name, bytes, hostBytes }) => [
+    return peaks.flatMap(({ name, bytes, anonymous, hostBytes }) => [
       { label: `resident at most, ${name}`, bytes },
+      { label: `anonymous at most, ${name}`, bytes: anonymous },
       ...(hostBytes === 0 ? [] : [{ label: `resident at most, run hosts of ${name}`, bytes: hostBytes }]),
     ]);
   };

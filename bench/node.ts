@@ -1,5 +1,5 @@
 /** A node to measure: a process of its own from the same compiled tree, on a free port. It is a cluster of its own. */
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePort } from '../test/helpers/free-port.ts';
 import { ChildGroup } from './child-group.ts';
@@ -19,7 +19,7 @@ export async function startNode({ args = [], directory }: NodeOptions = {}): Pro
   const own = ['--http-addr', `127.0.0.1:${port}`, '--data-dir', directory ?? join(group.directory, 'data')];
   const work = ['--functions-dir', FUNCTIONS, '--tag', 'my_role=web', '--log-level', 'warn'];
   const startedAtMs = performance.now();
-  const { pid } = group.start(NAME, [process.execPath, ...nodeFlags(), MAIN, 'dev', ...own, ...work, ...args]);
+  const { pid } = group.start(NAME, [...carillon(), 'dev', ...own, ...work, ...args]);
   try {
     while (!(await isLeading(url))) {
       if (group.endedEarly !== undefined) throw new Error('it ended');
@@ -47,6 +47,12 @@ async function isLeading(url: string): Promise<boolean> {
   } finally {
     connection.close();
   }
+}
+
+/** The command that starts a node: a package's `bin/carillon`, or this tree with flags for its runtime. */
+export function carillon(runtimeFlags: readonly string[] = []): readonly string[] {
+  const program = process.env['CARILLON_BENCH_PROGRAM'];
+  return program === undefined ? [process.execPath, ...nodeFlags(), ...runtimeFlags, MAIN] : [resolve(program)];
 }
 
 /** For each node's own runtime, such as those of a profiler. */

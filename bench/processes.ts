@@ -44,6 +44,16 @@ export function processesIn(directory: string): readonly number[] {
   });
 }
 
+/** What is resident and lies in no file: the rest, mostly Node's own program, all processes of a machine share. */
+export function anonymousBytes(pid: number): number {
+  try {
+    return 1_024 * sumOf(`/proc/${pid}/status`, /^RssAnon:\s+(\d+)/gm);
+  } catch {
+    // It has ended.
+    return 0;
+  }
+}
+
 export function treeCpuMs(root: number): number {
   return processTree(root).reduce((sum, { cpuMs }) => sum + cpuMs, 0);
 }
