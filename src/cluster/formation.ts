@@ -218,7 +218,7 @@ function decide(options: FormationOptions, presence: Presence, { settling, since
 }
 
 function act(
-  { files, log, mint }: FormationOptions,
+  { files, log, mint, isServer }: FormationOptions,
   { identity }: Presence,
   decision: Exclude<Decision, { readonly type: 'wait' }>,
 ): Promise<Identity> {
@@ -232,7 +232,13 @@ function act(
       return keepPromise(files, identity, decision.promise);
     case 'join':
       log.info(`joins cluster ${identity.clusterName} (${decision.clusterUuid})`);
-      return joinCluster(files, identity, decision.clusterUuid, decision.voters);
+      // In one write with the uuid, so that no restart finds an empty cluster that does not say so.
+      return joinCluster(
+        files,
+        isServer ? { ...identity, hadJobs: false } : identity,
+        decision.clusterUuid,
+        decision.voters,
+      );
     case 'refuse':
       throw new CodedError(decision.refusal.code, decision.refusal.message);
     default:

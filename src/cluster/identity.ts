@@ -21,6 +21,8 @@ export interface Identity {
    * from then on.
    */
   readonly hasLog: boolean;
+  /** Of a server: whether its cluster has had jobs (`had-jobs.ts`). Absent: not known. Earlier builds drop it. */
+  readonly hadJobs?: boolean;
   readonly clusterName: string;
   readonly nodeName: string;
   /** 1 at the first start. Durable before anybody hears it, so no two lives of a node share one. */
@@ -111,6 +113,13 @@ export async function noteLog(files: IdentityFiles, identity: Identity): Promise
   return identity.hasLog ? identity : saveIdentity(files, { ...identity, hasLog: true });
 }
 
+/** Of a server that runs. It reads the file again, since `noteLog` has written it after the hall got its identity. */
+export async function noteJobs(files: IdentityFiles, hadJobs: boolean): Promise<void> {
+  const identity = await readIdentity(files);
+  assert(identity !== undefined, `${files.label} has no ${FILE_NAME}`);
+  await saveIdentity(files, { ...identity, hadJobs });
+}
+
 /** Whether a value from a file or a wire is a list of voters: some nodeIds, ascending. */
 export function areVoters(value: unknown): value is readonly string[] {
   if (!Array.isArray(value) || value.length === 0 || value.length > VOTERS_MAX) return false;
@@ -142,8 +151,8 @@ async function mint(files: IdentityFiles, { clusterName, nodeName, mint }: Ident
 
 /** As it is, durably. */
 export async function saveIdentity(files: IdentityFiles, identity: Identity): Promise<Identity> {
-  const { nodeId, clusterUuid, formerUuids, voters, promise, hasLog, clusterName, nodeName, boot } = identity;
-  const cluster = { clusterUuid, formerUuids, voters, promise, hasLog, clusterName };
+  const { nodeId, clusterUuid, formerUuids, voters, promise, hasLog, hadJobs, clusterName, nodeName, boot } = identity;
+  const cluster = { clusterUuid, formerUuids, voters, promise, hasLog, hadJobs, clusterName };
   const text = JSON.stringify({ format: FORMAT, nodeId, ...cluster, nodeName, boot }, null, 2);
   await files.replaceFile(FILE_NAME, new TextEncoder().encode(`${text}\n`));
   return identity;
@@ -152,7 +161,7 @@ export async function saveIdentity(files: IdentityFiles, identity: Identity): Pr
 function parse(content: Uint8Array, label: string): Identity {
   const fields = parseObject(content);
   const { format, nodeId, clusterUuid, clusterName, nodeName, boot } = fields ?? {};
-  const { formerUuids, voters = null, promise = null, hasLog = false } = fields ?? {};
+  const { formerUuids, voters = null, promise = null, hasLog = false, hadJobs } = fields ?? {};
   if (typeof format === 'number' && format > FORMAT) {
     throw new CodedError(
       'newer-directory',
@@ -171,6 +180,7 @@ function parse(content: Uint8Array, label: string): Identity {
     !(voters === null || areVoters(voters)) ||
     !(promise === null || isPromise(promise)) ||
     typeof hasLog !== 'boolean' ||
+    !(hadJobs === undefined || typeof hadJobs === 'boolean') ||
     typeof clusterName !== 'string' ||
     typeof nodeName !== 'string' ||
     !isBoot
@@ -178,7 +188,8 @@ function parse(content: Uint8Array, label: string): Identity {
     throw unusable(`${label}/${FILE_NAME} is not understood`, 'Restore it from a backup');
   }
   const former = formerUuids === undefined ? {} : { formerUuids };
-  return { nodeId, clusterUuid, ...former, voters, promise, hasLog, clusterName, nodeName, boot };
+  const jobs = hadJobs === undefined ? {} : { hadJobs };
+  return { nodeId, clusterUuid, ...former, voters, promise, hasLog, ...jobs, clusterName, nodeName, boot };
 }
 
 function areIds(value: unknown): value is readonly string[] {

@@ -66,7 +66,7 @@ const WARNINGS_PER_MINUTE = 4;
 export class Presence {
   readonly peers = new Peers();
   /** Whether the cluster of this server has or had jobs; undefined: not known yet. */
-  hadJobs: () => boolean | undefined = () => undefined;
+  hadJobs: () => boolean | undefined = () => this.#identity.hadJobs;
   readonly #options: PresenceOptions;
   readonly #log: Log;
   /** By life: who asked since the last word. */

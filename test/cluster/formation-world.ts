@@ -279,7 +279,7 @@ export class TestNode {
       expect,
       ...(joins === undefined ? {} : { meeting: () => ({ addresses: [joins], names: new Set([joins]), trouble: '' }) }),
       clock: this.#clock,
-      log: this.#log(),
+      log: this.log,
       mint,
       signal: life.abort.signal,
       onMustStop: (error) => {
@@ -288,7 +288,8 @@ export class TestNode {
     });
   }
 
-  #log(): Log {
+  /** Writes to `lines`. */
+  get log(): Log {
     const line = (message: string) => {
       this.lines.push(message);
     };

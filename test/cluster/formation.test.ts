@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError } from '../../src/base/errors.ts';
 import { seededRandom } from '../../src/base/random.ts';
-import { joinCluster } from '../../src/cluster/identity.ts';
+import { joinCluster, noteJobs } from '../../src/cluster/identity.ts';
 import { type NodeWanted, TestNode, World } from './formation-world.ts';
 
 function setup(): World {
@@ -331,6 +331,26 @@ test('a life that stood still while a newer one started must stop as soon as it 
 
   assert.match(String(first.mustStop), /node s1 .* runs in boot 2 by now, this is boot 1: it stops/);
   assert.equal(newer?.mustStop, undefined);
+});
+
+test('a server with jobs starts, though an empty cluster of the same name restarts with it', async () => {
+  const world = setup();
+  const real = new TestNode(world, { name: 's1', expect: 1 });
+  const empty = new TestNode(world, { name: 's1', expect: 1 });
+  for (const node of [real, empty]) {
+    node.start();
+    await world.until(() => node.formed !== undefined);
+    if (node === real) await Promise.all([noteJobs(node.directory, true), world.advance(10)]);
+    node.crash();
+  }
+
+  empty.start();
+  world.clock.after(50, () => real.start());
+  await world.advance(1_000);
+
+  assert.equal(real.refusal, '');
+  assert.notEqual(real.formed, undefined);
+  assert.match(empty.refusal, /^two clusters are called demo/);
 });
 
 test('two clusters of one name: who starts is refused, who runs says so until the other is gone', async () => {

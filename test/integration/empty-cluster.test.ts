@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { Cluster } from '../helpers/cluster.ts';
 import { type DevNode, type Ended, until } from '../helpers/dev-node.ts';
@@ -23,6 +25,14 @@ test('an empty cluster with a copied configuration stops when the server with th
   assert.match(ended.error, /there is a cluster \S+ with jobs, as server s1 .* this server never had any, so it stops/);
   await cluster.call('GET', '/v1/jobs/backup');
   assert.equal((await real.stop()).code, 0);
+  // Their next starts say this before their states are open.
+  assert.deepEqual(await noteIn(directory), { hadJobs: true, hasLog: true });
+  assert.deepEqual(await noteIn(empty.directory), { hadJobs: false, hasLog: true });
   cluster.servers.clear();
   await cluster.close();
 });
+
+async function noteIn(directory: string): Promise<object> {
+  const { hadJobs, hasLog } = JSON.parse(await readFile(join(directory, 'node.json'), 'utf8'));
+  return { hadJobs, hasLog };
+}

@@ -55,8 +55,15 @@ export const DISASTER_MISTAKES: readonly Mistake[] = [
     name: 'a new cluster says that it is empty only after its first words',
     file: 'cluster/formation.js',
     find: 'presence.hadJobs = () => false;',
-    replace: 'presence.onBeat(() => { presence.hadJobs = () => false; });',
+    replace: 'presence.hadJobs = () => undefined; presence.onBeat(() => { presence.hadJobs = () => false; });',
     seedsMax: 60,
+  },
+  {
+    name: 'an empty cluster that restarts does not say that it is empty before its state is open',
+    file: 'cluster/presence.js',
+    find: 'this.#identity.hadJobs',
+    replace: 'undefined',
+    seedsMax: 10,
   },
   {
     name: 'an empty cluster runs on beside the real one',

@@ -4,18 +4,20 @@
  *
  *   some real servers are down   the empty ones wait for a place in the real cluster
  *   all real servers are down    the empty ones found a cluster of the same name, or are about to
+ *   the same, and a power cut    the empty ones crash, and start again with their directories together with the real ones
  *
  * The hall decides this before a node runs, so the scenario has a small world of its own: `src/cluster` without `src/node`.
  */
 import { setImmediate } from 'node:timers/promises';
 import { messageOf } from '../../src/base/errors.ts';
 import type { Random } from '../../src/base/random.ts';
+import { watchJobs } from '../../src/cluster/had-jobs.ts';
 import { World as HallWorld, TestNode } from '../cluster/formation-world.ts';
 import { between, chance, pick } from './draw.ts';
 import { Trace } from './trace.ts';
 import { check } from './violation.ts';
 
-const ROUNDS = 4;
+const ROUNDS = 8;
 const SIZES = [1, 3, 3, 5];
 const LOSS_MAX = 0.3;
 const DELAY_MS_MAX = 100;
@@ -27,6 +29,8 @@ const START_MS_MAX = 300;
 const REBOOT_MS_MAX = 3_000;
 /** Without loss: a start, and two words of a server that runs. */
 const DECIDED_MS = 6_000;
+/** A word of a server that runs asks its state, and a write follows. */
+const NOTED_MS = 2_500;
 const FOUNDED_MS = 60_000;
 
 export async function meetImpostors(random: Random, sink: (line: string) => void): Promise<void> {
@@ -41,7 +45,7 @@ class Site {
   readonly #trace: Trace;
   readonly #real: readonly TestNode[];
   #empty: readonly TestNode[] = [];
-  /** Lives of real servers that have begun to read their state. */
+  /** Lives of servers that have begun to read their state. */
   readonly #opened = new WeakSet<object>();
 
   constructor(random: Random, sink: (line: string) => void) {
@@ -56,7 +60,7 @@ class Site {
   async found(): Promise<void> {
     for (const server of this.#real) server.start();
     await this.#world.until(() => this.#real.every(({ formed }) => formed !== undefined), FOUNDED_MS);
-    await this.#runFor(OPEN_MS_MAX);
+    await this.#runFor(OPEN_MS_MAX + NOTED_MS);
   }
 
   async reboot(): Promise<void> {
@@ -70,9 +74,12 @@ class Site {
     for (const server of down) server.crash();
     for (const server of this.#empty) this.#startAfter(between(random, 0, START_MS_MAX), server);
     const awayMs = between(random, 0, REBOOT_MS_MAX);
-    for (const server of down) this.#startAfter(awayMs + between(random, 0, START_MS_MAX), server);
+    const restarted = chance(random, 0.5) ? this.#empty : [];
 
-    await this.#runFor(awayMs + START_MS_MAX + OPEN_MS_MAX);
+    await this.#runFor(restarted.length === 0 ? awayMs : START_MS_MAX + awayMs);
+    for (const server of restarted) server.crash();
+    for (const server of [...down, ...restarted]) this.#startAfter(between(random, 0, START_MS_MAX), server);
+    await this.#runFor(START_MS_MAX + OPEN_MS_MAX);
     world.loss = 0;
     await this.#runFor(DECIDED_MS);
 
@@ -107,15 +114,17 @@ class Site {
     for (const line of server.lines.splice(0)) this.#trace.add(this.#nameOf(server), line);
     const { formed } = server;
     const end = server.error ?? server.mustStop;
-    if (!this.#real.includes(server)) {
-      if (end !== undefined && server.isUp) server.crash();
-      return;
-    }
-    check(end === undefined, () => `the real ${server.name} gives way to an empty server: ${messageOf(end)}`);
+    const isReal = this.#real.includes(server);
+    check(
+      !isReal || end === undefined,
+      () => `the real ${server.name} gives way to an empty server: ${messageOf(end)}`,
+    );
+    if (end !== undefined && server.isUp) server.crash();
     if (formed === undefined || this.#opened.has(formed)) return;
     this.#opened.add(formed);
     this.#world.clock.after(between(this.#random, 0, OPEN_MS_MAX), () => {
-      formed.presence.hadJobs = () => true;
+      if (server.formed !== formed) return;
+      watchJobs({ presence: formed.presence, files: server.directory, log: server.log, look: () => isReal });
     });
   }
 

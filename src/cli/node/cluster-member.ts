@@ -28,8 +28,6 @@ export interface Member {
   readonly directory: string;
   readonly disk: Disk;
   readonly identity: Identity;
-  /** It belonged to no cluster before this start. */
-  readonly isNew: boolean;
   readonly formation: Formation;
   readonly presence: Presence;
   readonly way: NatsWay;
@@ -120,7 +118,6 @@ export async function joinAsMember(joining: Joining): Promise<Member | null> {
     });
     endMoving();
     joined?.close();
-    const isNew = opened.clusterUuid === null;
     const endLearning = peers === null ? () => {} : learnPeers(peers, presence, clock);
     const endClockWatch = watchClock({ servers: () => presence.fellowServers, clock, log });
     const close = async () => {
@@ -130,7 +127,7 @@ export async function joinAsMember(joining: Joining): Promise<Member | null> {
       await hall.close();
       await connection.close();
     };
-    return { directory, disk, identity, isNew, formation, presence, way, connection, natsHealth, boots, close };
+    return { directory, disk, identity, formation, presence, way, connection, natsHealth, boots, close };
   } catch (error) {
     endMoving();
     joined?.close();

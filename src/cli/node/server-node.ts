@@ -8,6 +8,7 @@ import { API } from '../../api/operations.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import type { Log } from '../../base/telemetry.ts';
 import type { Clock } from '../../base/time.ts';
+import { watchJobs } from '../../cluster/had-jobs.ts';
 import { LonelyNode } from '../../cluster/lonely-node.ts';
 import { watchRemoval } from '../../cluster/removal-watch.ts';
 import { openWorkWires } from '../../node/nats-wires.ts';
@@ -111,16 +112,7 @@ export async function startServerNode(
       },
     },
   });
-  // Each word of another node asks for it, and it stays so.
-  let hadJobs = false;
-  member.presence.hadJobs = () => {
-    if (hadJobs) return true;
-    if (node.consensus === null) return undefined;
-    const { cluster: name, namesIndex, restoring } = readMeta(node.consensus.reader());
-    if (name === '') return member.isNew ? false : undefined;
-    hadJobs = namesIndex > 0;
-    return hadJobs || restoring !== undefined;
-  };
+  const endJobsWatch = watchJobs({ presence: member.presence, files: disk, log, look: () => hadJobs(node) });
   let tellRemoved: () => void = () => {};
   const removed = new Promise<void>((resolve) => {
     tellRemoved = resolve;
@@ -150,9 +142,16 @@ export async function startServerNode(
     tryOtherNats();
   };
   const endWatching = keepLooking({ service, backend, clock, log, moveOn });
-  const parts = { http, service, node, member, endRefreshing, endWatching, stop, log };
+  const parts = { http, service, node, member, endRefreshing, endWatching, endJobsWatch, stop, log };
   const ended = Promise.race([stop.asked, removed]).then(() => close(parts));
   return { url, address, directory, nats: member.connection.server, ended };
+}
+
+/** Undefined: the state has not got as far as the genesis. */
+function hadJobs({ consensus }: RunningNode): boolean | undefined {
+  if (consensus === null) return undefined;
+  const { cluster, namesIndex, restoring } = readMeta(consensus.reader());
+  return cluster === '' ? undefined : namesIndex > 0 || restoring !== undefined;
 }
 
 /** One that was removed stops soon, and answers no reads until then. */
@@ -206,6 +205,7 @@ async function close(parts: {
   readonly member: Member;
   readonly endRefreshing: () => Promise<void>;
   readonly endWatching: () => void;
+  readonly endJobsWatch: () => Promise<void>;
 }): Promise<void> {
   const { node, service, http, member, log } = parts;
   parts.endWatching();
@@ -222,7 +222,7 @@ async function close(parts: {
   await Promise.all([service.stop(GRACE_MS), http.close(GRACE_MS)]);
   await parts.endRefreshing();
   // Its heartbeats go on until the end, and the rows are closed before.
-  member.presence.hadJobs = () => undefined;
+  await parts.endJobsWatch();
   await node.stop();
   await member.close();
   log.info('server has stopped');

@@ -1,0 +1,42 @@
+/**
+ * Whether the cluster of a server has had jobs. Its state knows that, but opens only after the hall has decided who may run. So
+ * `node.json` keeps what the state said last, and the next start says it from its first word on.
+ *
+ * The note may lag: a server that crashes just after the first job says "no" until its state is open again. A cluster that has
+ * jobs refuses such a server either way, and an empty one never does.
+ */
+import { messageOf } from '../base/errors.ts';
+import type { Log } from '../base/telemetry.ts';
+import { type IdentityFiles, noteJobs } from './identity.ts';
+import type { Presence } from './presence.ts';
+
+export interface JobsWatch {
+  readonly presence: Pick<Presence, 'identity' | 'hadJobs'>;
+  readonly files: IdentityFiles;
+  readonly log: Log;
+  /** Asks the state; undefined: it does not know yet. */
+  readonly look: () => boolean | undefined;
+}
+
+/** Each word in the hall asks `look`, until it says yes. Call the result before the state closes: its last answer then stands. */
+export function watchJobs({ presence, files, log, look }: JobsWatch): () => Promise<void> {
+  let known = presence.identity.hadJobs;
+  let noted = Promise.resolve();
+  const ask = (): boolean | undefined => {
+    // Yes is for good: after a crash the state may be behind the first job again.
+    const found = known === true ? known : look();
+    if (found === undefined || found === known) return known;
+    known = found;
+    noted = noted
+      .then(() => noteJobs(files, found))
+      // The next start tries again.
+      .catch((error: unknown) => log.warn(`cannot note whether the cluster has had jobs: ${messageOf(error)}`));
+    return known;
+  };
+  presence.hadJobs = ask;
+  return () => {
+    const last = ask();
+    presence.hadJobs = () => last;
+    return noted;
+  };
+}
