@@ -2,7 +2,7 @@
 import { noSuch } from '../../base/errors.ts';
 import type { ExecutionOutcome } from '../../jobs/execution.ts';
 import type { FireReason } from '../../jobs/fire.ts';
-import { executionIdOf, parseRunId, partsOfRun } from '../../jobs/ids.ts';
+import { parseRunId, partsOfRun } from '../../jobs/ids.ts';
 import { isOneAtATime, standsInLine } from '../../jobs/job.ts';
 import { RUN_TARGETS_MAX } from '../../jobs/placement.ts';
 import { CAUSE, isFinished, judgeRun, type RunState } from '../../jobs/run.ts';
@@ -19,7 +19,7 @@ import { endDelay, putOff } from './delayed-runs.ts';
 import { listAsEnded, recordOutcome } from './ended-run.ts';
 import { isAtLevel } from './feature-level.ts';
 import { saysStatus } from './job-status.ts';
-import { attemptsOfTarget, isLarge, LOOKED_AT_MAX } from './large-run.ts';
+import { isLarge, LOOKED_AT_MAX, lastOfTarget } from './large-run.ts';
 import { canWaitBeside, LEFT_OUT_LATER } from './left-out.ts';
 import { isAnyInTheWay } from './long-waits.ts';
 import { addPromises } from './promises.ts';
@@ -28,7 +28,7 @@ import { removeJob } from './remove-job.ts';
 import { isHeld } from './restore-rows.ts';
 import { RESTORED } from './restored.ts';
 import { keys } from './row-keys.ts';
-import type { ExecutionRow, JobRow, RunRow, WaitRow } from './rows.ts';
+import type { JobRow, RunRow } from './rows.ts';
 import { freeKey } from './run-keys.ts';
 import { isAnyDueInLine, leaveLine } from './run-lines.ts';
 import type { State } from './state.ts';
@@ -228,15 +228,13 @@ export function stopOpen(applying: Applying, before: RunRow): void {
     return endRun(applying, run, 'cancelled', 'stopped');
   }
   for (let ordinal = 0; ordinal < targets; ordinal += 1) {
-    if (state.get<WaitRow>(keys.wait(id, ordinal)) !== undefined) {
+    const row = lastOfTarget(state, run, ordinal);
+    if (row?.state === 'assigned') {
+      events.push({ type: 'stopped', execution: row.id, node: row.node });
+    } else if (state.has(keys.wait(id, ordinal))) {
       endWait(applying, id, ordinal);
       settleTarget(applying, runRow(state, id), 'cancelled', undefined);
-      continue;
     }
-    const attempt = attemptsOfTarget(state, run, ordinal);
-    const row = state.get<ExecutionRow>(keys.execution(uid, key, ordinal, attempt));
-    if (row?.state === 'assigned')
-      events.push({ type: 'stopped', execution: executionIdOf(id, ordinal, attempt), node: row.node });
   }
 }
 

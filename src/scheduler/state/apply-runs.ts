@@ -212,7 +212,7 @@ export function assignWaiting(applying: Applying, item: AssignItem): void {
   noteStart(applying, job);
   if (attempt > row.attempts) patchRun(state, uid, key, { attempts: attempt });
   const startByMs = Math.max(untilMs, endMs);
-  assignTarget(applying, run, ordinal, nodes[0] as NodeRow, { job, attempt, tries, startByMs });
+  assignTargets(applying, run, nodes, { job, startByMs, ordinal, attempt, tries });
 }
 
 /** A pause may have been committed since the leader chose the place. */
@@ -231,37 +231,37 @@ export function knownWait(applying: Applying, run: string, ordinal: number | nul
 
 interface Attempt {
   readonly job: Job;
-  readonly attempt: number;
-  readonly tries: number;
   readonly startByMs: number;
+  /** These three are absent when a run begins. */
+  readonly ordinal?: number;
+  readonly attempt?: number;
+  readonly tries?: number;
 }
 
-function assignTargets(
-  applying: Applying,
-  run: string,
-  nodes: readonly NodeRow[],
-  first: Pick<Attempt, 'job' | 'startByMs'>,
-): void {
-  const attempt = { ...first, attempt: 1, tries: 0 };
-  for (const [ordinal, node] of nodes.entries()) assignTarget(applying, run, ordinal, node, attempt);
+/** Gives each node one target, from `ordinal` on. */
+function assignTargets(applying: Applying, run: string, nodes: readonly NodeRow[], wanted: Attempt): void {
+  const { state, loggedMs, events } = applying;
+  const { ordinal: first = 0, attempt = 1 } = wanted;
+  const [uid, key] = partsOfRun(run);
+  const blank = blankExecution(applying, wanted);
+  nodes.forEach(({ node, name, session }, place) => {
+    const ordinal = first + place;
+    const id = executionIdOf(run, ordinal, attempt);
+    if (attempt > 1 && isAtLevel(state, 9)) countAttempt(state, run, ordinal, attempt);
+    state.create(keys.execution(uid, key, ordinal, attempt), { ...blank, id, node, nodeName: name, session });
+    state.create(keys.open(id), { type: 'open', node, session, assignedMs: loggedMs });
+    events.push({ type: 'assigned', execution: id, node, session, term: state.meta.appliedTerm });
+  });
 }
 
-function assignTarget(
-  applying: Applying,
-  run: string,
-  ordinal: number,
-  node: NodeRow,
-  { job, attempt, tries, startByMs }: Attempt,
-): void {
-  const { state, index, loggedMs, events } = applying;
-  const id = executionIdOf(run, ordinal, attempt);
-  if (attempt > 1 && isAtLevel(state, 9)) countAttempt(state, run, ordinal, attempt);
-  state.create(keys.execution(...partsOfRun(run), ordinal, attempt), {
+/** What all targets share. It has the other fields too, since their order is part of the bytes of a row. */
+function blankExecution({ state, index, loggedMs }: Applying, { job, tries = 0, startByMs }: Attempt): ExecutionRow {
+  return {
     type: 'execution',
-    id,
-    node: node.node,
-    nodeName: node.name,
-    session: node.session,
+    id: '',
+    node: '',
+    nodeName: '',
+    session: 0,
     fence: index,
     tries,
     startByMs,
@@ -277,15 +277,7 @@ function assignTarget(
     outputTail: '',
     outputBytes: 0,
     storedBytes: 0,
-  });
-  state.create(keys.open(id), { type: 'open', node: node.node, session: node.session, assignedMs: loggedMs });
-  events.push({
-    type: 'assigned',
-    execution: id,
-    node: node.node,
-    session: node.session,
-    term: state.meta.appliedTerm,
-  });
+  };
 }
 
 /** Of a run on one node the run itself says how many there are. */

@@ -28,15 +28,18 @@ export function attemptsOfTarget(source: Pick<RowSource, 'get'>, run: RunRow, or
   return count;
 }
 
+/** The last attempt of a target. While it is assigned, the target has no row in `wait/`. */
+export function lastOfTarget(source: Pick<RowSource, 'get'>, run: RunRow, ordinal: number): ExecutionRow | undefined {
+  const attempt = run.attempts === 1 ? 1 : attemptsOfTarget(source, run, ordinal);
+  return source.get(keys.execution(...partsOfRun(run.id), ordinal, attempt));
+}
+
 /** The last attempt of each target, of the first `max`; and before them the one by which the run was judged. */
 export function lastExecutions(source: Pick<RowSource, 'get'>, run: RunRow, max: number): readonly ExecutionView[] {
   const [uid, key] = partsOfRun(run.id);
   const ids = new Map<string, ExecutionView>();
   const add = (row: ExecutionRow | undefined) => row && ids.set(row.id, executionView(run, row));
   if (run.judgedBy !== undefined) add(source.get(keys.execution(uid, key, ...run.judgedBy)));
-  for (let ordinal = 0; ordinal < Math.min(run.targets, max); ordinal += 1) {
-    const attempt = attemptsOfTarget(source, run, ordinal);
-    if (attempt > 0) add(source.get(keys.execution(uid, key, ordinal, attempt)));
-  }
+  for (let ordinal = 0; ordinal < Math.min(run.targets, max); ordinal += 1) add(lastOfTarget(source, run, ordinal));
   return [...ids.values()];
 }

@@ -9,9 +9,9 @@ import { hasUnits } from '../../jobs/shared-limit.ts';
 import { statusRow } from './applying.ts';
 import type { Target } from './command.ts';
 import { isAtLevel } from './feature-level.ts';
-import { attemptsOfTarget } from './large-run.ts';
+import { lastOfTarget } from './large-run.ts';
 import { keys } from './row-keys.ts';
-import type { ExecutionRow, JobRow, NodeRow, RunRow, WaitRow } from './rows.ts';
+import type { JobRow, NodeRow, RunRow, WaitRow } from './rows.ts';
 import type { State } from './state.ts';
 
 export interface Beside {
@@ -99,8 +99,7 @@ function nodesOfOpen(state: State, uid: string, asking?: string): ReadonlyMap<st
 
 function* nodesOf(state: State, run: RunRow): Iterable<readonly [string, boolean]> {
   for (let ordinal = 0; ordinal < run.targets; ordinal += 1) {
-    const last = attemptsOfTarget(state, run, ordinal);
-    const row = state.get<ExecutionRow>(keys.execution(...partsOfRun(run.id), ordinal, last));
+    const row = lastOfTarget(state, run, ordinal);
     if (row === undefined) continue;
     const wait = row.state === 'assigned' ? undefined : state.get<WaitRow>(keys.wait(run.id, ordinal));
     yield [wait?.node ?? row.node, row.state === 'assigned' || wait !== undefined];
