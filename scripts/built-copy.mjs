@@ -76,7 +76,7 @@ export class BuiltCopy {
     if (!existsSync(counts)) return ranges;
     const dist = join(this.#folder, 'dist/');
     for (const name of readdirSync(counts)) {
-      for (const { url, functions } of JSON.parse(readFileSync(join(counts, name), 'utf8')).result) {
+      for (const { url, functions } of scriptsIn(join(counts, name))) {
         const path = url.startsWith('file:') ? fileURLToPath(url) : '';
         if (!path.startsWith(`${dist}src/`)) continue;
         const file = path.slice(dist.length);
@@ -86,6 +86,15 @@ export class BuiltCopy {
     }
     rmSync(counts, { recursive: true });
     return ranges;
+  }
+}
+
+function scriptsIn(file) {
+  try {
+    return JSON.parse(readFileSync(file, 'utf8')).result;
+  } catch {
+    // A process that the test had started was killed while it wrote its counts.
+    return [];
   }
 }
 
