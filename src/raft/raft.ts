@@ -77,7 +77,8 @@ export class Raft {
     const { state } = this;
     state.electionElapsed += 1;
     state.ticksSinceNote += 1;
-    state.stalledTicks = state.log.stableIndex < state.log.lastIndex ? state.stalledTicks + 1 : 0;
+    const isStalled = state.isWriting || state.log.stableIndex < state.log.lastIndex;
+    state.stalledTicks = isStalled ? state.stalledTicks + 1 : 0;
     if (state.role === 'leader') tickLeader(state);
     else if (state.electionElapsed >= state.electionTimeout) electionTimedOut(state);
     askHowFar(state);
@@ -129,6 +130,7 @@ export class Raft {
   /** A write is durable; `StableLog` shows it already. The shell then delivers the answers that waited for it. */
   persisted(receipt: Receipt): void {
     const { log, term } = this.state;
+    this.state.isWriting = false;
     this.state.stalledTicks = 0;
     // Snapshots are committed, so a late receipt of one is as good as a timely one.
     if (receipt.resetIndex > 0) log.unstable.stableSnapshotTo(receipt.resetIndex);

@@ -97,6 +97,8 @@ export class RaftState {
   /** Appended by this leader and not committed: one item per append, so that `uncommittedBytes` can be given back. */
   uncommitted: { readonly index: number; readonly bytes: number }[] = [];
   uncommittedBytes = 0;
+  /** A write is handed out and not durable yet. It may have no entries, and proposals wait for it all the same. */
+  isWriting = false;
   /** Ticks since the log last became durable, while something is not. */
   stalledTicks = 0;
   /** The same of a snapshot that is being received: the log has nothing to write meanwhile. */

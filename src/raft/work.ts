@@ -17,6 +17,7 @@ export function takeAppend(state: RaftState): AppendWork | null {
   // The commit index goes along with other writes only: alone it is not worth a sync, a leader tells it again.
   const hardState = isWrite ? { term, vote, commit: state.log.committed } : null;
   if (hardState !== null) state.handedOut = hardState;
+  state.isWriting ||= isWrite;
   // Attested anew with each write, so that what an older term's receipt may not mark is marked by the next.
   const last = unstable.entries.length > 0 ? { index: lastIndex, term: state.log.term(lastIndex) as number } : null;
   unstable.acceptInProgress();

@@ -269,6 +269,23 @@ test('a leader whose disk hangs longer than an election timeout steps down, and 
   world.advanceUntil(() => leader.state.commands.includes('after'), 'the old leader follows');
 });
 
+test('a leader steps down though the write that hangs has no entry', async () => {
+  const world = await new World({ voters: 3 }).start();
+  const leader = world.electLeader();
+  leader.propose('acknowledged');
+  world.advanceUntil(() => leader.state.commands.includes('acknowledged'), 'the commit');
+
+  // The leader now notes how far the logs of its followers are.
+  leader.database.freeze();
+  world.advance(10_000);
+  const waiting = leader.propose('behind the disk');
+  world.advance(5_000);
+
+  assert.notEqual(leader.role?.role, 'leader');
+  assert.equal(waiting.answer?.type, 'refused');
+  assert.ok(world.leader !== undefined);
+});
+
 test('the first storage error stops the process', async () => {
   const world = await new World({ voters: 1 }).start();
   const node = world.electLeader();
