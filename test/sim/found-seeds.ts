@@ -231,4 +231,16 @@ export const FOUND_SEEDS: readonly FoundSeed[] = [
     what: 'this harness took the disk of a server away while two others had not healed their logs',
     commit: 'bbb94700',
   },
+  {
+    seed: 32_145,
+    events: 8_000,
+    what: 'this harness judged a run that a put had fired by the start_within of the new job',
+    commit: '62283db3',
+  },
+  {
+    seed: 32_248,
+    events: 8_000,
+    what: 'a leader stayed in office while a write without entries hung, and all proposals waited for that write',
+    commit: '62283db3',
+  },
 ];

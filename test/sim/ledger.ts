@@ -84,6 +84,11 @@ export class Ledger {
     return this.#accounts.get(uid)?.open.has(nominalMs) === true;
   }
 
+  /** As it was before the entry whose events are being recorded. */
+  jobOf(uid: string): JobRow['job'] | undefined {
+    return this.#accounts.get(uid)?.row.job;
+  }
+
   /** The next time that the job's schedule names; null: none, or nobody knows the job. */
   nextAfter(uid: string, afterMs: number): number | null {
     const account = this.#accounts.get(uid);

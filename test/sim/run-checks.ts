@@ -60,7 +60,8 @@ export class RunChecks {
   /** Whatever its job says later: it was accepted so. */
   #waits(state: State, run: string): void {
     const [uid] = partsOfRun(run);
-    const job = jobRow(state, uid)?.job;
+    // A put fires what was due by the job that it replaces.
+    const job = causeOfRun(run) === CAUSE.schedule ? this.#ledger.jobOf(uid) : jobRow(state, uid)?.job;
     if (this.#patientUntilMs.has(run) || job === undefined) return;
     this.#patientUntilMs.set(run, job.startWithinMs === null && isAtLevel(state, 9) ? this.#patienceOf(run) : 0);
   }
