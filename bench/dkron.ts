@@ -1,15 +1,17 @@
 /**
- * How far from Dkron? Both as three servers and two agents on this machine, in turns, each with new directories and warm:
- * a shell echo that is run and waited for, and what the nodes spend while nothing is to do.
+ * How far from Dkron, and from the shortest way? Each as three servers and two agents on this machine, in turns, with new
+ * directories and warm: a shell echo that is run and waited for, and what the nodes spend while nothing is to do.
  */
 import { startCluster } from './cluster.ts';
 import { findDkron, startDkron } from './dkron-cluster.ts';
 import { putEcho, runEcho } from './echo.ts';
 import type { Figure } from './figure.ts';
 import { type BenchContext, clientsText, closedLoop, pause, type Target, warmUp, watchCosts } from './harness.ts';
-import { Rounds } from './rounds.ts';
+import { type Measures, Rounds } from './rounds.ts';
+import { startShortestWay } from './shortest-cluster.ts';
 
 const CLIENTS = [32, 1] as const;
+const SHORTEST = 'the shortest way';
 const IDLE = 'nothing to do, each second';
 /** After work the runtimes of both tidy up their memory for a while. */
 const REST_MS = 20_000;
@@ -28,44 +30,47 @@ export async function dkron(context: BenchContext): Promise<Figure[]> {
     for (const [side, start] of [
       ['Carillon', () => startCluster()],
       ['Dkron', () => startDkron(program)],
+      [SHORTEST, startShortestWay],
     ] as const) {
       context.progress.step(`dkron: round ${round} of ${context.scale.rounds}, ${side}`);
       const target = await start();
+      const add: Add = (label, measures) => rounds.add(`${side}, ${label}`, measures);
       try {
-        await measure(context, target, (label, measures) => rounds.add(`${side}, ${label}`, measures));
+        // It knows one job only, and does nothing by itself.
+        if (side !== SHORTEST) await putEcho(target);
+        await measureRuns(context, target, add);
+        if (side !== SHORTEST) await measureIdle(context, target, add);
       } finally {
         await target.close();
       }
     }
   }
-  const share = (label: string, measure?: 'p50Ms' | 'nodeCpuUs'): Figure =>
+  const share = (other: string, label: string, measure?: 'p50Ms' | 'nodeCpuUs'): Figure =>
     rounds.share(
-      `${label}: ${measure ?? 'per second'} as a share of Dkron's`,
+      `${label}: ${measure ?? 'per second'} as a share of ${other}'s`,
       `Carillon, ${label}`,
-      `Dkron, ${label}`,
+      `${other}, ${label}`,
       measure,
     );
-  return [
-    ...rounds.medians(),
-    ...CLIENTS.map((clients) => share(clientsText(clients))),
-    share(clientsText(1), 'p50Ms'),
-    share(IDLE, 'nodeCpuUs'),
+  const sharesOfRuns = (other: string): Figure[] => [
+    ...CLIENTS.map((clients) => share(other, clientsText(clients))),
+    share(other, clientsText(1), 'p50Ms'),
   ];
+  return [...rounds.medians(), ...sharesOfRuns('Dkron'), share('Dkron', IDLE, 'nodeCpuUs'), ...sharesOfRuns(SHORTEST)];
 }
 
-async function measure(
-  context: BenchContext,
-  target: Target,
-  add: (label: string, measures: Figure['measures'] & { readonly perSecond: number }) => void,
-): Promise<void> {
-  const { roundSeconds } = context.scale;
-  await putEcho(target);
+type Add = (label: string, measures: Measures) => void;
+
+async function measureRuns(context: BenchContext, target: Target, add: Add): Promise<void> {
+  const { roundSeconds: seconds } = context.scale;
   await warmUp(context, target, runEcho);
-  for (const clients of CLIENTS) {
-    add(clientsText(clients), await closedLoop({ target, clients, seconds: roundSeconds, call: runEcho }));
-  }
+  for (const clients of CLIENTS)
+    add(clientsText(clients), await closedLoop({ target, clients, seconds, call: runEcho }));
+}
+
+async function measureIdle({ scale }: BenchContext, target: Target, add: Add): Promise<void> {
   await pause(REST_MS);
-  const idleSeconds = Math.max(IDLE_SECONDS_MIN, roundSeconds);
+  const idleSeconds = Math.max(IDLE_SECONDS_MIN, scale.roundSeconds);
   const costs = watchCosts(target);
   await pause(idleSeconds * 1_000);
   add(IDLE, { perSecond: 1, ...costs(idleSeconds) });

@@ -118,6 +118,7 @@ export const DKRON_FLOORS: readonly Floor[] = [
   ),
   floor('dkron', "1 client: p50Ms as a share of Dkron's", 'sharePercent', 'at most', 50),
   floor('dkron', "nothing to do, each second: nodeCpuUs as a share of Dkron's", 'sharePercent', 'at most', 100),
+  floor('dkron', "32 clients: per second as a share of the shortest way's", 'sharePercent', 'at least', 50),
 ];
 
 export interface Judged {

@@ -2,14 +2,16 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
+import { runEcho } from '../../bench/echo.ts';
 import { judge, RAFT_FLOORS } from '../../bench/figure.ts';
-import { type BenchContext, FULL_SCALE, type Question } from '../../bench/harness.ts';
+import { type BenchContext, closedLoop, FULL_SCALE, type Question } from '../../bench/harness.ts';
 import { connectClient, request } from '../../bench/nats-load.ts';
 import { silentProgress } from '../../bench/progress.ts';
 import { raft, raftSlowDisk } from '../../bench/raft.ts';
 import { startRaftCluster } from '../../bench/raft-cluster.ts';
 import { failover } from '../../bench/raft-failover.ts';
 import { jobPut } from '../../bench/raft-job-put.ts';
+import { startShortestWay } from '../../bench/shortest-cluster.ts';
 
 const QUESTIONS: readonly (readonly [string, Question])[] = [
   ['raft', raft],
@@ -43,6 +45,18 @@ for (const [question, ask] of QUESTIONS) {
     );
   });
 }
+
+test('the shortest way answers at each server with what the command has printed, also to more clients than it has slots', async (t) => {
+  const target = await startShortestWay();
+  t.after(() => target.close());
+
+  for (const url of target.urls) {
+    const answer = await fetch(`${url}/v1/jobs/any/run`, { method: 'POST' });
+    assert.match(await answer.text(), /"exitCode":0,"output":"hello\\n"/);
+  }
+  const { count } = await closedLoop({ target, clients: 40, seconds: 0.2, call: runEcho });
+  assert.ok(count >= 40);
+});
 
 test('Raft hosts count each proposal once, one that does not lead refuses, and all of them end', async () => {
   const cluster = await startRaftCluster();

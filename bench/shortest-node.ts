@@ -1,0 +1,184 @@
+/**
+ * A process of the shortest way that a run can take with Carillon's means: HTTP, a synced log on three servers over NATS, an agent,
+ * a process, the log again, the answer. It has no elections, retries, limits or recovery, and shows what all of these cost.
+ *
+ *   node shortest-node.js NAME HTTP_PORT NATS_URL      s1 leads, s2 and s3 follow, a1 and a2 work
+ */
+import { spawn } from 'node:child_process';
+import { open } from 'node:fs/promises';
+import { createServer, type RequestListener, type ServerResponse } from 'node:http';
+import { connect } from 'nats';
+
+interface Run {
+  readonly id: string;
+  /** The server whose client waits. */
+  readonly server: string;
+  readonly command: string;
+  /** Absent until it has ended. */
+  readonly exitCode?: number;
+  readonly output?: string;
+}
+
+interface Entry {
+  readonly index: number;
+  readonly runs: readonly Run[];
+}
+
+const LEADER = 's1';
+const AGENTS = ['a1', 'a2'];
+const SLOTS = 16;
+const RUNS_KEPT = 20_000;
+/** Parts the output of a command from its exit code. */
+const MARK = '\x01';
+
+const [name = '', port = '', servers = ''] = process.argv.slice(2);
+const nats = await connect({ servers, waitOnFirstConnect: true, reconnectTimeWait: 50 });
+const state = new Map<string, Run>();
+const listener = AGENTS.includes(name) ? work() : await serve();
+// Whoever gets an answer from the port knows that the process hears its subjects.
+await nats.flush();
+createServer(listener).listen(Number(port), '127.0.0.1');
+
+/** Shells that stay: each runs one command at a time. */
+function work(): RequestListener {
+  const orders: Run[] = [];
+  const free: ((run: Run) => void)[] = [];
+  const ended: Run[] = [];
+  const startAll = (): void => {
+    for (const run of orders.splice(0, free.length)) free.pop()?.(run);
+  };
+  for (let slot = 0; slot < SLOTS; slot += 1) {
+    const start = openShell((run) => {
+      if (ended.push(run) === 1) setImmediate(() => send('proposals', ended.splice(0)));
+      free.push(start);
+      startAll();
+    });
+    free.push(start);
+  }
+  hear<readonly Run[]>(name, (runs) => {
+    orders.push(...runs);
+    startAll();
+  });
+  return (_request, response) => response.end();
+}
+
+function openShell(ended: (run: Run) => void): (run: Run) => void {
+  const shell = spawn('/bin/sh', [], { stdio: ['pipe', 'pipe', 'inherit'] });
+  let run: Run;
+  let text = '';
+  shell.stdout.setEncoding('utf8').on('data', (part: string) => {
+    text += part;
+    const [output = '', exitCode] = text.split(MARK);
+    if (exitCode?.endsWith('\n')) ended({ ...run, exitCode: Number(exitCode), output });
+  });
+  return (next) => {
+    [run, text] = [next, ''];
+    shell.stdin.write(`${run.command}; echo "${MARK}$?"\n`);
+  };
+}
+
+async function serve(): Promise<RequestListener> {
+  const log = await open(`${name}.log`, 'w');
+  const store = async (text: string): Promise<void> => {
+    await log.write(`${text}\n`);
+    await log.datasync();
+  };
+  const clients = new Map<string, ServerResponse>();
+  const answer = (runs: readonly Run[]): void => {
+    for (const run of runs) {
+      const response = clients.get(run.id);
+      clients.delete(run.id);
+      if (response !== undefined) response.statusCode = run.exitCode === 0 ? 200 : 500;
+      response?.end(JSON.stringify(run));
+    }
+  };
+  const propose = name === LEADER ? lead(store, answer) : follow(store, answer);
+  let count = 0;
+  return (request, response) => {
+    request.resume();
+    if (request.url?.endsWith('/run') !== true) return void response.end();
+    count += 1;
+    const id = `${name}-${count}`;
+    clients.set(id, response);
+    propose([{ id, server: name, command: '/bin/echo hello' }]);
+  };
+}
+
+type Store = (text: string) => Promise<void>;
+type Take = (runs: readonly Run[]) => void;
+
+/** One entry at a time: on its own disk and on one more, then applied and acted on. */
+function lead(store: Store, answer: Take): Take {
+  const proposed: Run[] = [];
+  let index = 0;
+  let turn = 0;
+  let isWriting = false;
+  let acknowledged = (): void => {};
+  const commit = async (): Promise<void> => {
+    if (isWriting || proposed.length === 0) return;
+    isWriting = true;
+    index += 1;
+    const runs = proposed.splice(0);
+    const text = JSON.stringify({ index, runs } satisfies Entry);
+    const majority = new Promise<void>((resolve) => {
+      acknowledged = resolve;
+    });
+    nats.publish('append', text);
+    await Promise.all([store(text), majority]);
+    apply(runs);
+    send('committed', index);
+    const byReceiver = new Map<string, Run[]>();
+    for (const run of runs) {
+      const receiver = run.exitCode === undefined ? (AGENTS[turn++ % AGENTS.length] as string) : run.server;
+      byReceiver.set(receiver, [...(byReceiver.get(receiver) ?? []), run]);
+    }
+    for (const [receiver, its] of byReceiver) {
+      if (receiver === name) answer(its);
+      else send(receiver, its);
+    }
+    isWriting = false;
+    void commit();
+  };
+  const propose: Take = (runs) => {
+    proposed.push(...runs);
+    setImmediate(commit);
+  };
+  hear('proposals', propose);
+  hear<number>('stored', (stored) => stored === index && acknowledged());
+  return propose;
+}
+
+function follow(store: Store, answer: Take): Take {
+  const uncommitted = new Map<number, readonly Run[]>();
+  hear<Entry>('append', ({ index, runs }, text) => {
+    uncommitted.set(index, runs);
+    void store(text).then(() => send('stored', index));
+  });
+  hear<number>('committed', (index) => {
+    apply(uncommitted.get(index) ?? []);
+    uncommitted.delete(index);
+  });
+  hear(name, answer);
+  return (runs) => send('proposals', runs);
+}
+
+function apply(runs: readonly Run[]): void {
+  for (const run of runs) state.set(run.id, run);
+  for (const id of state.keys()) {
+    if (state.size <= RUNS_KEPT) return;
+    state.delete(id);
+  }
+}
+
+function send(subject: string, value: unknown): void {
+  nats.publish(subject, JSON.stringify(value));
+}
+
+function hear<Value>(subject: string, take: (value: Value, text: string) => void): void {
+  nats.subscribe(subject, {
+    callback: (_error, message) => {
+      const text = message.string();
+      take(JSON.parse(text) as Value, text);
+    },
+  });
+}
