@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { type AuditFilter, listAudit } from '../../src/api/backend/list-audit.ts';
 import { readVersions } from '../../src/api/backend/read-versions.ts';
 import { jobChanges, writeDocument } from '../../src/api/job-changes.ts';
+import { writeInstant } from '../../src/jobs/instant.ts';
 import { Machine, MINUTE_MS, makeJob, NEXT_LEVEL, NOON_MS } from '../scheduler/machine.ts';
 import { at, setup } from './http-door.ts';
 import { diskOf } from './machine-disk.ts';
@@ -154,5 +155,36 @@ test('a page of the audit goes on where the last one ended, or with what is new'
       [{ change: 7, run: 5, refusal: 2 }, null, 3],
       [null, { change: 9, run: 6, refusal: 4 }, 100],
     ],
+  );
+});
+
+test('what a change was about has the names and the forms of the API, before and after it', async () => {
+  const { call, backend } = setup();
+  backend.level = 9;
+  const [noon, later] = ['2026-11-25T12:00:00Z', '2026-11-25T12:01:00Z'].map((text) => Date.parse(text));
+  const [noonText, laterText] = [noon, later].map((atMs = 0) => writeInstant(atMs));
+  const cases = [
+    ['isDrained', false, true, 'drained', false, true],
+    ['untilMs', null, later, 'until', null, laterText],
+    ['successCount', 7, 0, 'success_count', 7, 0],
+    ['errorCount', 3, 0, 'error_count', 3, 0],
+    ['expiresMs', noon, later, 'expires_at', noonText, laterText],
+    ['defaultZone', 'UTC', 'Asia/Tokyo', 'default_zone', 'UTC', 'Asia/Tokyo'],
+    ['defaultTargets', 'all', 2, 'default_targets', 'all', 2],
+    ['keepFiresMs', 60 * MINUTE_MS, 120 * MINUTE_MS, 'keep_fires', '1h0m0s', '2h0m0s'],
+    ['keepAuditMs', undefined, 180 * MINUTE_MS, 'keep_audit', null, '3h0m0s'],
+    ['pendingRunsMax', 100, 200, 'pending_runs', 100, 200],
+    ['units', 4, undefined, 'units', 4, null],
+  ] as const;
+  const [before = {}, after = {}] = [1, 2].map((place) => Object.fromEntries(cases.map((row) => [row[0], row[place]])));
+  backend.auditItems = [
+    { id: 'change-1', list: 'change', index: 5, atMs: NOON_MS, operation: 'settings', about: '', before, after },
+  ];
+
+  const { json } = await call('GET', '/v1/audit');
+
+  assert.deepEqual(
+    at(json, 'items.0.changes'),
+    cases.map(([, , , field, before, after]) => ({ field, before, after })),
   );
 });

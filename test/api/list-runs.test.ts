@@ -144,6 +144,20 @@ test('grouped by job the list reads a bounded number of rows, and says so if it 
   assert.equal(some?.names.split(' ').length, 2);
 });
 
+test('each attempt of a run counts towards the bound of rows that a list reads', async () => {
+  const rowsOf = async (nodeCount: number) => {
+    const machine = new Machine();
+    machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 4, version: '' });
+    const nodes = Array.from({ length: nodeCount }, (_, number) => machine.node(`n${number}`));
+    const uid = machine.put({ schedule: '* * * * *' });
+    machine.nowMs += 60 * SECOND_MS;
+    machine.fire(uid, nodes);
+    return (await listRuns(diskOf(machine), readRunsQuery({}, { nowMs: machine.nowMs, zone: UTC })))?.rows;
+  };
+
+  assert.deepEqual([await rowsOf(1), await rowsOf(6)], [4, 9]);
+});
+
 test('pages of any size show each run once', async () => {
   const { list } = world();
 

@@ -84,6 +84,17 @@ test('what a run cannot be given is refused with its name', async () => {
   assert.equal(shell.backend.submissions.length, 0);
 });
 
+test('tags of a run are refused unless they are an object in which each value is a text', async () => {
+  const { call, backend } = door();
+
+  for (const tags of [{ role: 'web', rack: 4 }, { rack: null }, ['role=web'], 'role=web']) {
+    const { status, json } = await call('POST', '/v1/jobs/a/run', { tags });
+
+    assert.deepEqual([status, at(json, 'errors.0.field')], [400, 'tags'], JSON.stringify(tags));
+  }
+  assert.equal(backend.submissions.length, 0);
+});
+
 test('variables of one run may hold commas, once all servers can read them', async () => {
   const { call, backend, change } = door();
   const run = () => call('POST', '/v1/jobs/a/run', { env: { HOSTS: 'a,b' } });

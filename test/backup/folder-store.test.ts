@@ -28,6 +28,18 @@ test('a backup that breaks off leaves nothing behind', async () => {
   assert.deepEqual(await readdir(folder), before);
 });
 
+test('an old backup is removed, and it is no failure if another server was quicker', async () => {
+  const store = openFolderStore(join(folder, 'shared'));
+  const none = await store.list('');
+  for (const name of ['dev-old.gz', 'dev-new.gz', 'other.gz'])
+    await store.put(name, whole(), new AbortController().signal);
+
+  await store.remove('dev-old.gz');
+  await store.remove('dev-old.gz');
+
+  assert.deepEqual([none, await store.list('dev-')], [[], [{ name: 'dev-new.gz', bytes: 5 }]]);
+});
+
 async function* broken(): AsyncGenerator<Uint8Array> {
   yield* whole();
   throw new Error('the end');

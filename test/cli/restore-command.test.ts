@@ -58,3 +58,32 @@ test('a restore names the secrets that another cluster key encrypts, and no othe
   assert.match(out, /^restored 0 jobs and 0 runs of cluster lost as of /);
   assert.match(error, /jobs cannot open them: database\. Start the nodes with that key/);
 });
+
+/** A restore into a cluster that refuses it so many times, since it does not know yet what its servers can do. */
+async function restoreWhileForming(refusals: number) {
+  const { backend, cli } = await serve();
+  backend.answer = { type: 'restore', progress: { after: '', rows: 0, isDone: true } };
+  Object.assign(backend, { secrets: async () => [] });
+  let refused = 0;
+  backend.catchUp = async () => {
+    if (refused < refusals) refused += 1;
+    else backend.knownServers = { known: [], waiting: [], level: { featureLevel: KNOWN_LEVEL } };
+  };
+  const hurried = { NODE_OPTIONS: `--import ${new URL('./hurried-time.js', import.meta.url)}` };
+  const ended = await cli(['restore', await backupFile()], '', hurried);
+  return { ...ended, refused };
+}
+
+test('a restore waits for a cluster that was formed a moment ago', async () => {
+  const { code, out, error, refused } = await restoreWhileForming(20);
+
+  assert.deepEqual([code, refused], [0, 20], error);
+  assert.match(out, /^restored 0 jobs/);
+});
+
+test('a restore asks twice a second for fifteen seconds, and then says that some servers are too old', async () => {
+  const { code, error, refused } = await restoreWhileForming(100);
+
+  assert.deepEqual([code, refused], [125, 32]);
+  assert.match(error, /not every server knows 'restore' yet: upgrade the others first/);
+});

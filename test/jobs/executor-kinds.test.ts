@@ -24,3 +24,25 @@ for (const [executor, { options, task, payload }] of Object.entries(EXECUTORS)) 
     assert.ok(payload === null || Object.hasOwn(options, payload.option));
   });
 }
+
+test('the form of the web page offers each executor by its name, with a label at each option that people need', () => {
+  const forms = Object.entries(EXECUTORS).map(([executor, { label, options }]) => {
+    const fields = Object.entries(options).flatMap(([name, { form }]) => (form ? [`${name}=${form.label}`] : []));
+    return [executor, `${label}: ${fields.join(', ')}`];
+  });
+
+  assert.deepEqual(Object.fromEntries(forms), {
+    shell: 'Command: command=Command',
+    http: 'HTTP request: url=URL, method=Method, headers=Headers, body=Body, expectCode=Statuses that are a success, timeout=Answered within',
+    function: 'Function: module=Module, input=Input',
+    worker: 'Worker: input=Input',
+    container: 'Container: image=Image, command=Command, env=Variables, volumes=Volumes',
+    docker: 'Container: image=Image, command=Command, env=Variables, volumes=Volumes',
+    kubernetes: 'Kubernetes Job: image=Image, command=Command, namespace=Namespace',
+    nats: 'NATS message: url=Server, subject=Subject, message=Message',
+    rabbitmq: 'RabbitMQ message: url=Server, queue.name=Queue, message.body=Message',
+    kafka: 'Kafka message: brokerAddress=Brokers, topic=Topic, key=Key, message=Message',
+    grpc: 'gRPC call: url=Method, body=Request',
+    gcppubsub: 'Google Pub/Sub message: project=Project, topic=Topic, data=Message in base64',
+  });
+});

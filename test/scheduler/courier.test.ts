@@ -13,9 +13,9 @@ import { put, Server } from './server.ts';
 const MINUTE_MS = 60 * SECOND_MS;
 
 /** A leader whose rules want to be told of failures, and a job that is run by hand. */
-function setup(changes: Partial<Job> = {}) {
+function setup(changes: Partial<Job> = {}, whoReads: readonly Wish['readers'][] = ['people']) {
   const server = new Server();
-  server.wishes = [{ happenings: ['failed', 'slow'], labels: {}, readers: 'people' }];
+  server.wishes = whoReads.map((readers) => ({ happenings: ['failed', 'slow'], labels: {}, readers }));
   server.lead();
   const { state } = server.machine;
   state.meta = { ...state.meta, featureLevel: NEXT_LEVEL, featureVersion: '0.0.0' };
@@ -135,6 +135,38 @@ test('a receiver that has not got a message gets it again alone, marked as a pos
     assert.deepEqual([first?.mayBeRepeated, second?.mayBeRepeated], [false, mayHaveIt === true]);
     assert.equal(server.machine.state.meta.messages?.due, 0);
   }
+});
+
+test('a message is marked as a possible repeat if only one of the receivers that failed may have it', () => {
+  const { server, fail } = setup();
+  server.deliver = () => [
+    { receiver: 'ops@example.org', error: 'connection refused' },
+    { receiver: 'webhook hooks.example.org', error: 'no answer in time', mayHaveIt: true },
+  ];
+  fail();
+
+  server.deliver = () => [];
+  server.advance(MINUTE_MS + 6 * SECOND_MS, ['n1']);
+
+  assert.deepEqual(
+    sent(server).map(({ mayBeRepeated }) => mayBeRepeated),
+    [false, true],
+  );
+});
+
+test('the messenger learns which failures are for programs alone, since people want only the later ones', () => {
+  const { server, fail } = setup({ notify: { after: 2 } }, ['people', 'programs']);
+
+  fail();
+  fail();
+
+  assert.deepEqual(
+    sent(server).map(({ failures, isForPrograms }) => [failures, isForPrograms]),
+    [
+      [1, true],
+      [2, undefined],
+    ],
+  );
 });
 
 test('a message whose receiver was busy with others is sent soon after them', () => {

@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Applying } from '../../src/scheduler/state/applying.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import { INDEX_GAP } from '../../src/scheduler/state/id-index.ts';
-import type { RestoreStep } from '../../src/scheduler/state/restore-rows.ts';
+import { type RestoreStep, restore } from '../../src/scheduler/state/restore-rows.ts';
 import { encodeRow, type WrittenRow } from '../../src/scheduler/state/row-bytes.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
+import type { MetaRow, StateRow } from '../../src/scheduler/state/rows.ts';
 import { checkState } from './invariants.ts';
-import { MINUTE_MS, makeFinish, makeJob, NOON_MS, SECOND_MS } from './machine.ts';
+import { Machine, MINUTE_MS, makeFinish, makeJob, NOON_MS, SECOND_MS } from './machine.ts';
 import { leadingServer, put, Server } from './server.ts';
 
 /** As a backup has them. */
@@ -114,6 +116,49 @@ test('jobs that were paused by a label are still held back after a restore', () 
 
   assert.deepEqual(server.machine.openRuns(uid), []);
   assert.match(server.machine.ledger(uid).at(-1) ?? '', /^skipped:paused/);
+});
+
+/** The state of a new cluster once it has taken this row, which need not be whole. */
+function stateWith(key: string, row: object) {
+  const { state } = new Machine();
+  state.meta = { ...state.meta, restoring: { backup, after: '', rows: 0 } };
+  const applying = { state, index: 1, loggedMs: NOON_MS, events: [] } as unknown as Applying;
+  restore(applying, { backup, step: 'rows', rows: [[key, [2, row]]] });
+  return state;
+}
+
+test('a new cluster takes over rows of every kind, but for nodes, answers to requests and messages', () => {
+  const taken: StateRow['type'][] = [
+    ...(['name', 'job', 'status', 'orphans', 'generation', 'run', 'execution', 'open', 'later'] as const),
+    ...(['key', 'line', 'batch', 'held', 'wait', 'fire', 'purge', 'trigger', 'due', 'finished'] as const),
+    ...(['ended', 'check', 'record', 'audit', 'version', 'versions'] as const),
+  ];
+
+  const here = [...taken, 'node', 'request', 'message'].filter((type) =>
+    stateWith(`${type}/a`, { type, job: makeJob() }).has(`${type}/a`),
+  );
+
+  assert.deepEqual(here, taken);
+});
+
+test('a new cluster takes over settings and what is counted of jobs, and keeps what it knows of itself', () => {
+  const taken: (keyof MetaRow)[] = [
+    ...(['settings', 'jobs', 'waits', 'lateFinishes', 'orphans', 'triggers', 'later', 'zoneVersion'] as const),
+    ...(['pauses', 'limits', 'goneLimits', 'calendarJobs', 'subjectsIndex', 'audit'] as const),
+  ];
+  const own: (keyof MetaRow)[] = [
+    ...(['appliedIndex', 'appliedTerm', 'featureLevel', 'featureVersion', 'cluster', 'namesIndex'] as const),
+    ...(['requests', 'refusals', 'requestOldest', 'requestNewest', 'shortage', 'wishes', 'messages'] as const),
+    ...(['records', 'calendarsChanged', 'calendarsPlanned', 'ledTerm', 'restored'] as const),
+  ];
+  const marked = Object.fromEntries([...taken, ...own].map((field) => [field, 4711]));
+
+  const { meta } = stateWith(keys.meta, { ...marked, type: 'meta', loggedMs: NOON_MS });
+
+  assert.deepEqual(
+    [...taken, ...own].filter((field) => meta[field] === 4711),
+    taken,
+  );
 });
 
 test('a restore that was cut off goes on where it was, and no other backup comes between', () => {

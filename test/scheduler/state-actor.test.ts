@@ -49,6 +49,19 @@ test('a server leads only after it has applied everything before', () => {
   assert.equal(server.proposedAt[0], 40);
 });
 
+test('a server that was elected proposes nothing until raft has handed on all of earlier terms', () => {
+  const server = new Server();
+  server.term = 1;
+
+  server.role({ role: 'leader', leader: 's1', isReady: false });
+  server.advance(SECOND_MS);
+  const early = server.proposed.length;
+  server.role({ role: 'leader', leader: 's1', isReady: true });
+  server.advance(0);
+
+  assert.deepEqual([early, server.proposed[0]?.type], [0, 'genesis']);
+});
+
 test('an entry that was applied before is passed over', () => {
   const server = new Server();
   server.state.send({ type: 'committed', entries: entries(5), commitIndex: 5 });
