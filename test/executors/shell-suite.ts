@@ -117,6 +117,8 @@ export function testShell(launcher: LauncherName): void {
     assert.equal(environment.get('CARILLON_SCHEDULED_AT'), '2026-01-02T03:04:05.000Z');
     const allowed =
       /^(PATH|HOME|LANG|TZ|GREETING|EMPTY|ENV_JOB_NAME|CARILLON_(JOB|RUN|EXECUTION|ATTEMPT|FENCE|NODE_PID|REPORT|SCHEDULED_AT))$/;
+    // Where coverage is measured, as by `test:mutants`, Node itself hands this on to each child.
+    if (process.env['NODE_V8_COVERAGE'] !== undefined) environment.delete('NODE_V8_COVERAGE');
     assert.deepEqual(
       [...environment.keys()].filter((name) => !allowed.test(name)),
       [],
