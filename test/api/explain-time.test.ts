@@ -2,16 +2,18 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readNominalTime } from '../../src/api/backend/nominal-time.ts';
 import { runsOfJob } from '../../src/api/backend/runs-of-job.ts';
+import { stepsOf } from '../../src/api/run-steps.ts';
 import { executionIdOf, partsOfRun } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import type { FinishedRun } from '../../src/scheduler/state/intent.ts';
 import { finishedRun, jobView, runView } from '../../src/scheduler/state/reader.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type { NodeRow, RunRow } from '../../src/scheduler/state/rows.ts';
 import type { RunView } from '../../src/scheduler/state/views.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { Machine, MINUTE_MS, NOON_MS, SECOND_MS } from '../scheduler/machine.ts';
-import { jobView as storedView } from './fake-backend.ts';
+import { NOW_MS, runView as storedRun, jobView as storedView } from './fake-backend.ts';
 import { at, setup } from './http-door.ts';
 import { diskOf } from './machine-disk.ts';
 
@@ -71,6 +73,28 @@ test('a time that ran is told from its schedule to its end', async () => {
   // Both are the same hour: 13:00 in UTC is 14:00 in Berlin.
   assert.deepEqual(await why('2026-01-01T13:00:00Z'), told);
   assert.deepEqual(await why('14:00'), told);
+});
+
+test('a wait names what it was for wherever that is known, and else was for its turn', () => {
+  const lack = { matching: 2, full: 2, drained: 0 };
+  const cases: readonly (readonly [changes: Partial<RunView>, step: string])[] = [
+    [{ state: 'cancelled', reason: 'overlap' }, 'waited 3s for the other runs of the job to end'],
+    [{ state: 'cancelled', lack }, 'waited 3s for a node with a free slot'],
+    [{ state: 'pending', finishedMs: null }, 'waits for a node with a free slot'],
+    [{ state: 'missed' }, 'waited 3s for a node with a free slot'],
+    [{ state: 'cancelled' }, 'waited 3s for its turn'],
+  ];
+
+  const steps = cases.map(([changes]) => {
+    const run = storedRun('r', { finishedMs: NOW_MS + 3 * SECOND_MS, ...changes });
+    return stepsOf({ run, executions: [] } as unknown as FinishedRun, { lack: undefined, tags: null, nodes: null })[1]
+      ?.text;
+  });
+
+  assert.deepEqual(
+    steps,
+    cases.map(([, step]) => step),
+  );
 });
 
 test('a time within a second is found by that second', async () => {

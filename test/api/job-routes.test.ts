@@ -318,6 +318,28 @@ test('the list passes its filter on and counts before it slices', async () => {
   );
 });
 
+test('the list can be ordered by each of its fields, and the id of a job is its name', async () => {
+  const { call, backend } = setup();
+  const fields = [
+    'name',
+    'displayname',
+    'schedule',
+    'success_count',
+    'error_count',
+    'last_success',
+    'last_error',
+    'next',
+  ];
+
+  const sorts = [];
+  for (const field of [...fields, 'id']) {
+    const { status } = await call('GET', `/v1/jobs?_sort=${field}`);
+    sorts.push(status === 200 ? backend.filter?.sort : status);
+  }
+
+  assert.deepEqual(sorts, [...fields, 'name']);
+});
+
 test('the list without a query asks for everything by name; empty values ask for nothing', async () => {
   const { call, backend } = setup();
 

@@ -124,6 +124,16 @@ test('runs are found by a part of the name of their job in any case, and by the 
   assert.equal((await list({ since: second(3), until: second(5), job: 'c' }))?.names, 'c2');
 });
 
+test('a list asks once for each job whether it is wanted, however many runs it has', async () => {
+  const { machine, read } = world();
+  const asked: string[] = [];
+  const fits = ({ name }: { readonly name: string }) => asked.push(name) > 0 && name !== 'b';
+
+  const page = await listRuns(diskOf(machine), { ...read({}), fits });
+
+  assert.deepEqual([asked, page?.items.length], [['b', 'a', 'c'], 9]);
+});
+
 test('grouped by job the list has the newest run of each job that is asked for', async () => {
   const { byJob } = world();
 

@@ -183,6 +183,18 @@ for (const body of ['[1]', 'null', 'now=1', '{"command": ']) {
   });
 }
 
+test('a line is not run where the body is JSON but no object', async () => {
+  const { call, backend } = door();
+
+  for (const body of ['null', '["uptime"]', '"uptime"', '7']) {
+    const { status, json } = await call('POST', '/v1/exec', body);
+
+    assert.equal(status, 400, body);
+    assert.match(String(at(json, 'detail')), /^the body is not a JSON object/, body);
+  }
+  assert.equal(backend.submissions.length, 0);
+});
+
 test('a run can name its node, which must be known to all servers', async () => {
   const { call, backend, change } = door();
   const early = await call('POST', '/v1/jobs/a/run', { node: 'a1' });

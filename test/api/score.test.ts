@@ -44,6 +44,31 @@ test('a score has a line for each job that is named, with what became of its tim
   assert.deepEqual(at(json, '0.next'), ['2026-11-25T12:02:00Z', '2026-11-25T12:04:00Z']);
 });
 
+test('a score says as of which entry it is, whether of one job, of those that are named or of all', async () => {
+  const { call, backend } = setup();
+  backend.stored.set('a', jobView('a'));
+  backend.index = 77;
+
+  for (const path of ['/v1/jobs/a/score', '/v1/score?jobs=nobody,a', '/v1/score'])
+    assert.equal((await call('GET', path)).headers['x-carillon-index'], '77', path);
+});
+
+test('the past of a score ends now, or earlier where the score does', async () => {
+  const { call, backend } = setup();
+  backend.stored.set('a', jobView('a'));
+
+  const ranges = [];
+  for (const to of ['2026-11-25T11:45:00Z', '2026-11-25T13:00:00Z']) {
+    await call('GET', `/v1/jobs/a/score?from=2026-11-25T11:00:00Z&to=${to}`);
+    ranges.push([backend.fireRange?.fromMs, backend.fireRange?.toMs]);
+  }
+
+  assert.deepEqual(ranges, [
+    [NOW_MS - 60 * 60_000, NOW_MS - 15 * 60_000],
+    [NOW_MS - 60 * 60_000, NOW_MS],
+  ]);
+});
+
 test('a score says which tag no node had when a time was missed, and has runs that no nominal time has made', async () => {
   const { call, backend } = setup();
   const view = jobView('a');

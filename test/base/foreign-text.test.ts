@@ -26,8 +26,9 @@ for (const [format, text, expected] of [
   ['an upload', '--X1\r\nContent-Disposition: form-data; name="f"\r\n\r\n{}\r\n--X1--', /^a form with a file in it/],
   ['what job get prints for people', 'FIELD            VALUE\nname             a\n', /--json/],
 ] as const) {
-  test(`${format} in place of JSON is named, with what to do`, () => {
+  test(`${format} in place of JSON is named, with what to do, also behind comments`, () => {
     assert.match(String(describeForeign(text)), expected);
+    assert.match(String(describeForeign(`# of the old server\n\n  # second\n${text}`)), expected);
     const told = { code: 'invalid', message: /^a file is not JSON: it looks like / };
     assert.throws(() => parseJsonText(text, 'a file'), told);
     assert.throws(() => parseJsonTexts(text, 'a file'), told);

@@ -120,3 +120,22 @@ test('a page shows one moment, also if more is counted in the turn that asks for
   assert.match(text, /^carillon_executions_total\{outcome="succeeded"\} 1$/m);
   assert.match(text, /^carillon_lateness_seconds_count 1$/m);
 });
+
+test('histograms keep the bounds that alerts and dashboards name', async () => {
+  const metrics = createPromMetrics();
+  const names = Object.keys(METRICS).filter((name) => METRICS[name]?.kind === 'histogram');
+  for (const name of names)
+    metrics.observe(name, 0.01, Object.fromEntries((METRICS[name]?.labels ?? []).map((label) => [label, 'x'])));
+
+  const text = await metrics.text();
+
+  const boundsOf = (name: string) =>
+    [...text.matchAll(new RegExp(`^${name}_bucket.*?le="([^"]+)"`, 'gm'))].map(([, bound]) => bound).join(' ');
+  const middle = '0.001 0.002 0.005 0.01 0.02 0.05 0.1 0.2 0.5 1 2 5 10';
+  assert.deepEqual(Object.fromEntries(names.map((name) => [name, boundsOf(name)])), {
+    carillon_lateness_seconds: `${middle} 30 60 300 1800 3600 +Inf`,
+    carillon_request_seconds: `${middle} 30 60 300 1800 3600 +Inf`,
+    carillon_raft_fsync_seconds: `0.0005 ${middle} +Inf`,
+    carillon_message_age_seconds: `0.0005 ${middle} +Inf`,
+  });
+});

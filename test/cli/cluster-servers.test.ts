@@ -43,3 +43,31 @@ test('a server that the leader does not hear is not listed as alive, though its 
   assert.deepEqual([withoutStatus.code, withoutStatus.error], [0, '']);
   assert.match(withoutStatus.out, /^s3 +server +alive /m);
 });
+
+test('the status says how many entries each follower is behind, and which one heals or gets the state', async () => {
+  const { backend, cli } = await serve();
+  const known = ['a', 'b', 'c', 'd'].map((node, place) => ({ node, name: `s${place + 1}` }));
+  backend.knownServers = { known, waiting: [], level: { featureLevel: 2 } };
+  const peer = { state: 'replicate', isActive: true, isWounded: false } as const;
+  const peers = [
+    { ...peer, node: 'b', matchIndex: 20 },
+    { ...peer, node: 'c', matchIndex: 13, isWounded: true },
+    { ...peer, node: 'd', matchIndex: 2, state: 'snapshot' },
+  ] as const;
+  backend.membershipAnswer = { type: 'done', status: { ...statusOf(['a', 'b', 'c', 'd']), peers }, leader: 'a' };
+
+  const { out } = await cli(['cluster', 'status']);
+
+  assert.deepEqual(
+    out
+      .split('\n')
+      .slice(1, 5)
+      .map((line) => line.split(/ {2,}/)),
+    [
+      ['s1', 'leader', 'alive', '-', '-', 'a'],
+      ['s2', 'voter', 'alive', '0', '-', 'b'],
+      ['s3', 'voter', 'alive', '7', 'heals: its log had lost entries', 'c'],
+      ['s4', 'voter', 'alive', '18', 'gets the state', 'd'],
+    ],
+  );
+});

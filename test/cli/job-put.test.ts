@@ -17,6 +17,16 @@ test('put takes a document from standard input and says when it fires next', asy
   assert.equal(backend.stored.get('a')?.job.schedule, '@hourly');
 });
 
+test('a doubt about a file is a line for people, and an object with --json', async () => {
+  const { cli } = await serve();
+  const text = 'name: a\nschedule: "@hourly"\ncommand: date\ntargets: 1\ndisplayname: Report #4\n';
+
+  const [plain, json] = [await cli(['job', 'put', '-'], text), await cli(['job', 'put', '-', '--json'], text)];
+
+  assert.match(plain.error, /^warning: job file -: line 5: #4 begins a comment/);
+  assert.match(json.error, /^\{"warning":"job file -: line 5: #4 begins a comment/);
+});
+
 test('put says that a job was there, and how one runs that has no next time', async () => {
   const { cli, backend, url } = await serve();
   const put = (name: string, ...flags: string[]) =>

@@ -44,3 +44,16 @@ test('message test says what came of each receiver, and fails if one was not rea
   assert.equal(nobodyOfJob.code, 1);
   assert.match(nobodyOfJob.out, /^nobody receives messages about job backup: give it an owner_email/);
 });
+
+test('message test fails if one receiver of several was not reached', async () => {
+  const { cli, context } = await serve();
+  const tested = [
+    { receiver: 'mail', error: null },
+    { receiver: 'ops', error: 'status 404' },
+  ];
+  Object.assign(context.messages, { test: async () => tested });
+
+  const { code, out } = await cli(['message', 'test']);
+
+  assert.deepEqual([code, out], [1, 'RECEIVER  RESULT\nmail      has the message\nops       status 404\n']);
+});

@@ -3,6 +3,9 @@ import { after, before, test } from 'node:test';
 import { AttemptFailure } from '../../src/executors/attempt-failure.ts';
 import { run as runClient } from '../../src/executors/clients/kubernetes-client.ts';
 import type { KubernetesOptions } from '../../src/executors/clients/kubernetes-job.ts';
+import type { Job, Pod } from '../../src/executors/clients/kubernetes-status.ts';
+import type { KubernetesApi } from '../../src/executors/clients/system-kubernetes-api.ts';
+import { Obstacles } from '../../src/executors/clients/system-kubernetes-obstacles.ts';
 import { heldStop, timeLimitStop } from '../../src/executors/endings.ts';
 import { readOptions } from '../../src/jobs/options/read-options.ts';
 import { endingWords } from '../../src/jobs/outcome-words.ts';
@@ -39,6 +42,27 @@ test('a registry that is down for a while holds a Job up, and does not fail it',
 
   assert.equal(ending.outcome, 'succeeded');
   assert.match(textOf(ending), /^carillon: the Job waits: container job: .*\ndone\n$/s);
+});
+
+test('a pod that cannot begin on its machine fails once that has lasted too long without a break', async (context) => {
+  let nowMs = 0;
+  context.mock.method(performance, 'now', () => nowMs);
+  const metadata = { name: 'a', uid: '1' };
+  const job: Job = { metadata, spec: { template: { spec: { containers: [{ name: 'job' }] } } } };
+  const api = { ask: async () => ({ items: [] }) } as unknown as KubernetesApi;
+  const obstacles = new Obstacles(api, 'default', () => {}, 60_000);
+  const lookAt = (atMs: number, reason: string) => {
+    nowMs = atMs;
+    const pod: Pod = { metadata, status: { containerStatuses: [{ name: 'job', state: { waiting: { reason } } }] } };
+    return obstacles.look(job, [pod]);
+  };
+
+  await lookAt(0, 'ErrImagePull');
+  await lookAt(50_000, 'ContainerCreating');
+  await lookAt(70_000, 'ErrImagePull');
+  await lookAt(129_999, 'ImagePullBackOff');
+
+  await assert.rejects(lookAt(130_000, 'ImagePullBackOff'), { reason: 'container job: ImagePullBackOff' });
 });
 
 // https://kubernetes.io/docs/concepts/scheduling-eviction/assign-pod-node/

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { afterText } from '../../src/jobs/parents-first.ts';
+import { afterText, parentsFirst } from '../../src/jobs/parents-first.ts';
 
 test('the parents of a job are shown with the ends that it waits for', () => {
   const after = ['extract failed', 'load failed'];
@@ -9,4 +9,24 @@ test('the parents of a job are shown with the ends that it waits for', () => {
   assert.equal(afterText({ after }), 'after extract failed and load failed');
   assert.equal(afterText({ parent_job: 'extract' }), 'after extract');
   assert.equal(afterText({ schedule: '@daily' }), '');
+});
+
+const orderOf = (...documents: readonly Readonly<Record<string, unknown>>[]) =>
+  parentsFirst(documents)
+    .map(({ name }) => name)
+    .join(' ');
+
+test('jobs come behind their parents, and else in the order in which they were given', () => {
+  const report = { name: 'report', after: ['load', 'extract'] };
+  const load = { name: 'load', parent_job: 'extract' };
+
+  assert.equal(
+    orderOf({ name: 'first' }, report, load, { name: 'last' }, { name: 'extract' }),
+    'first extract load report last',
+  );
+});
+
+test('no job is left out where a parent is not among them, or where they form a ring', () => {
+  assert.equal(orderOf({ name: 'a', parent_job: 'stored' }, { name: 'b' }), 'a b');
+  assert.equal(orderOf({ name: 'a', parent_job: 'b' }, { name: 'b', parent_job: 'a' }, { name: 'c' }), 'b a c');
 });

@@ -46,6 +46,16 @@ test('a late completion of a write of an older term does not mark as durable wha
   );
 });
 
+test('a proposal is accepted with the place at which its first entry stands in the log', () => {
+  const leader = leaderOf({ entries: entriesOf([1, 1]) });
+
+  const result = leader.raft.propose([Buffer.from('first'), Buffer.from('second')]);
+  leader.flush();
+
+  const { index, term } = pointOf(leader.log.entries.find(({ data }) => Buffer.from(data).toString() === 'first'));
+  assert.deepEqual(result, { type: 'accepted', index, term });
+});
+
 test('what another leader cuts before it is written is not acknowledged to the one that sent it', () => {
   const node = new CoreNode('1');
   const first = entriesOf([1, 1]);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { UNKNOWN_CHAIN } from '../../src/raft/types.ts';
 import { CoreNode, leaderOf } from './core-node.ts';
 
 test('a wounded follower that has all entries is told the commit index again with each heartbeat', () => {
@@ -54,4 +55,24 @@ test('a client that reads at a wounded follower does not make the leader forget 
 
   const { state, match, isWounded } = leader.state.progressOf('3');
   assert.deepEqual({ state, match, isWounded }, { state: 'replicate', match: log.lastIndex, isWounded: true });
+});
+
+test('a log that was lost whole does not heal before a leader has told what lies at its base, though it lacks no entry', () => {
+  const node = new CoreNode('3');
+  node.log.hardState = { term: 2, vote: null, commit: 5 };
+  node.log.base = { index: 5, term: 2, chain: UNKNOWN_CHAIN };
+  node.restart(5);
+  const from = { from: '1', to: '3', term: 2 } as const;
+  node.raft.step({ ...from, type: 'heartbeat', commit: 5, position: 0 });
+  node.tick(1);
+  const question = node.flush().find((message) => message.type === 'read-request');
+  assert(question?.type === 'read-request');
+
+  node.raft.step({ ...from, type: 'read-answer', id: question.id, index: 5 });
+  const isHealedEarly = node.ready().hasHealed;
+  node.raft.step({ ...from, type: 'append', previous: { index: 5, term: 2, chain: 77 }, entries: [], commit: 5 });
+  node.flush();
+  node.raft.step({ ...from, type: 'heartbeat', commit: 5, position: 0 });
+
+  assert.deepEqual([isHealedEarly, node.state.wound?.isHealed, node.log.base.chain], [false, true, 77]);
 });

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Random, randomInteger, seededRandom } from '../../src/base/random.ts';
+import { isFinished } from '../../src/jobs/run.ts';
 import { ON_SAME_KEY, type RunTerms } from '../../src/jobs/run-terms.ts';
 import type { BatchRow } from '../../src/scheduler/state/batches.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
@@ -420,6 +421,9 @@ test('whatever happens, rows and counts of delayed runs and keys fit together', 
     for (let at = 0; at < 100; at += 1) {
       step(machine, random);
       checkState(machine);
+      for (const [key, row] of machine.rows())
+        if (row.type === 'run' && isFinished(row.state))
+          assert.deepEqual([row.ahead, row.behind], [undefined, undefined], `${key} has ended, and stands in no line`);
     }
     const later = [...machine.rows().values()].filter((row): row is LaterRow => row.type === 'later');
     assert.equal(later.length, machine.state.meta.later ?? 0);

@@ -323,6 +323,7 @@ test('a message that is delivered leaves nothing, and what two leaders say of it
 
   checkState(machine);
   assert.deepEqual(rowsOf(machine), []);
+  assert.deepEqual(machine.state.meta.messages, { next: 1, due: 0, undeliveredFirst: 0, undeliveredNext: 0 });
 });
 
 test('a promise that no run has kept is told once for each nominal time', () => {
