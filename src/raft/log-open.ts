@@ -119,6 +119,8 @@ export async function findStateSource(options: {
   const newest = ballot?.configurations.at(-1) ?? head?.configuration;
   if (newest === undefined) return 'nobody';
   const { configuration } = newest;
+  // It has begun anew before entry 1, and waits for the others already.
+  if (configuration.voters.length === 0) return 'peers';
   const hasPeers = isWhole
     ? !votesAlone(configuration, node)
     : jointVoteResult(configuration, (voter) => voter !== node) === 'won';

@@ -53,6 +53,16 @@ test('a log with a hole does not vote until it has healed, so the others must be
   }
 });
 
+test('a log that does not know the voters yet leaves it to the others, though it is damaged', async () => {
+  const disk = new Disk();
+  await disk.open();
+  const { storage } = disk;
+  const damage = [{ where: 'a segment', to: null }];
+  const journal = Object.assign(Object.create(storage), { get: (key: string) => storage.get(key), damage });
+
+  assert.equal(await sourceOf(disk, journal), 'peers');
+});
+
 test('a server whose state is gone keeps its vote and its log, compacted or not', async () => {
   for (const isCompacted of [false, true]) {
     const { disk, store } = await logOf(['a', 'b', 'c'], isCompacted);
