@@ -2,8 +2,8 @@
  * Whether the cluster of a server has had jobs. Its state knows that, but opens only after the hall has decided who may run. So
  * `node.json` keeps what the state said last, and the next start says it from its first word on.
  *
- * The note may lag: a server that crashes just after the first job says "no" until its state is open again. A cluster that has
- * jobs refuses such a server either way, and an empty one never does.
+ * The note may lag: after a crash just behind the first job, a recovery or a time as a single node, a server says "no" until its
+ * state is open. Another cluster of its name may start meanwhile, and both then tell of the conflict.
  */
 import { messageOf } from '../base/errors.ts';
 import type { Log } from '../base/telemetry.ts';
@@ -11,7 +11,7 @@ import { type IdentityFiles, noteJobs } from './identity.ts';
 import type { Presence } from './presence.ts';
 
 export interface JobsWatch {
-  readonly presence: Pick<Presence, 'identity' | 'hadJobs'>;
+  readonly presence: Pick<Presence, 'identity' | 'hadJobs' | 'isStateOpen'>;
   readonly files: IdentityFiles;
   readonly log: Log;
   /** Asks the state; undefined: it does not know yet. */
@@ -34,6 +34,7 @@ export function watchJobs({ presence, files, log, look }: JobsWatch): () => Prom
     return known;
   };
   presence.hadJobs = ask;
+  presence.isStateOpen = true;
   return () => {
     const last = ask();
     presence.hadJobs = () => last;

@@ -67,6 +67,8 @@ export class Presence {
   readonly peers = new Peers();
   /** Whether the cluster of this server has or had jobs; undefined: not known yet. */
   hadJobs: () => boolean | undefined = () => this.#identity.hadJobs;
+  /** Until then `hadJobs` tells a note that may lag, and no server stops for that. */
+  isStateOpen = false;
   readonly #options: PresenceOptions;
   readonly #log: Log;
   /** By life: who asked since the last word. */
@@ -98,7 +100,7 @@ export class Presence {
   get standing(): Standing {
     const { isServer, life } = this.#options;
     const own = { identity: this.#identity, isServer, life, stage: this.#stage, knownBoot: this.#knownBoot };
-    return { ...own, isEmpty: this.hadJobs() === false };
+    return { ...own, isEmpty: this.isStateOpen && this.hadJobs() === false };
   }
 
   /** When this life last heard itself, in monotonic ms: until then a word has been to the hall and back. */

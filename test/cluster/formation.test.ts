@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError } from '../../src/base/errors.ts';
 import { seededRandom } from '../../src/base/random.ts';
+import { watchJobs } from '../../src/cluster/had-jobs.ts';
 import { joinCluster, noteJobs } from '../../src/cluster/identity.ts';
 import { type NodeWanted, TestNode, World } from './formation-world.ts';
 
@@ -351,6 +352,26 @@ test('a server with jobs starts, though an empty cluster of the same name restar
   assert.equal(real.refusal, '');
   assert.notEqual(real.formed, undefined);
   assert.match(empty.refusal, /^two clusters are called demo/);
+});
+
+test('a server gives way to a cluster with jobs only once its state has said that it is empty', async () => {
+  const world = setup();
+  const [own] = start(world, { name: 's1', expect: 1 });
+  await world.until(() => own?.formed !== undefined);
+  world.cuts.add('s1 t1').add('t1 s1');
+  const [foreign] = start(world, { name: 't1', expect: 1 });
+  await world.until(() => foreign?.formed !== undefined);
+  assert(own?.formed !== undefined && foreign?.formed !== undefined);
+  foreign.formed.presence.hadJobs = () => true;
+  world.cuts.clear();
+
+  await world.advance(5_000);
+  const before = own.mustStop;
+  watchJobs({ presence: own.formed.presence, files: own.directory, log: own.log, look: () => false });
+  await world.advance(5_000);
+
+  assert.equal(before, undefined);
+  assert.match(String(own.mustStop), /never had any, so it stops/);
 });
 
 test('two clusters of one name: who starts is refused, who runs says so until the other is gone', async () => {

@@ -22,7 +22,7 @@ async function setup(noted: { readonly hadJobs?: boolean }) {
   const lines: string[] = [];
   const line = (message: string) => void lines.push(message);
   const log: Log = { debug: line, info: line, warn: line, error: line, with: () => log };
-  const presence = { identity, hadJobs: (): boolean | undefined => undefined };
+  const presence = { identity, isStateOpen: false, hadJobs: (): boolean | undefined => undefined };
   const state: { hadJobs?: boolean } = {};
   const end = watchJobs({ presence, files, log, look: () => state.hadJobs });
   return { disk, files, lines, presence, state, end };
