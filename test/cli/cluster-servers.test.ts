@@ -44,6 +44,22 @@ test('a server that the leader does not hear is not listed as alive, though its 
   assert.match(withoutStatus.out, /^s3 +server +alive /m);
 });
 
+test('the status does not say that a server lacks the whole log which the leader has never heard', async () => {
+  const { backend, cli } = await serve();
+  const known = ['a', 'b', 'c'].map((node, place) => ({ node, name: `s${place + 1}` }));
+  backend.knownServers = { known, waiting: [], level: { featureLevel: 2 } };
+  const peer = { state: 'probe', isActive: false, isWounded: false } as const;
+  const peers = [
+    { ...peer, node: 'b', matchIndex: 0 },
+    { ...peer, node: 'c', matchIndex: 13 },
+  ];
+  backend.membershipAnswer = { type: 'done', status: { ...statusOf(['a', 'b', 'c']), peers }, leader: 'a' };
+
+  const { out } = await cli(['cluster', 'status']);
+
+  assert.match(out, /^s2 +voter +not heard +unknown .*\ns3 +voter +not heard +7 /m);
+});
+
 test('the status says how many entries each follower is behind, and which one heals or gets the state', async () => {
   const { backend, cli } = await serve();
   const known = ['a', 'b', 'c', 'd'].map((node, place) => ({ node, name: `s${place + 1}` }));

@@ -32,6 +32,9 @@ test('if nothing listens for HTTP, health says that an agent does not, and what 
   const byNats = await carillon(['health', '--url', `nats://${address}`]);
 
   assert.deepEqual([byHttp.code, byNats.code], [125, 125]);
-  assert.match(byHttp.error, /nothing listens there.*\nan agent .* --http-addr.* carillon cluster members --url /);
+  assert.match(
+    byHttp.error,
+    /nothing listens there.*\nif this is an agent: .* --http-addr.* carillon cluster members --url /,
+  );
   assert.doesNotMatch(byNats.error, /agent/);
 });

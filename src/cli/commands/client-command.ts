@@ -70,7 +70,7 @@ const NAMES: OptionNames = {
 /** Servers leave fields at their default out of what they send to earlier command lines, which had no name. */
 const USER_AGENT = 'carillon';
 
-/** Runs an action with a client; its number is the exit code. Our own failures are one line and 125. */
+/** Runs an action with a client; its number is the exit code. Our own failures are a message and 125. */
 export async function withSession(flags: ClientFlags, action: (session: Session) => Promise<number>): Promise<void> {
   for (const stream of [process.stdout, process.stderr]) stream.on('error', bearClosedOutput);
   const isJson = flags.json === true;

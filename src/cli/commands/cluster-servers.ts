@@ -147,9 +147,7 @@ function describeCluster(view: Fields): string {
     textOf(server['name'] === '' ? String(server['node']).slice(0, 8) : server['name']),
     server['is_leader'] === true ? 'leader' : roleText(server),
     server['alive'] === null ? '-' : server['alive'] === true ? 'alive' : 'not heard',
-    server['is_leader'] === true || server['alive'] === null
-      ? '-'
-      : String(Math.max(0, last - Number(server['match_index']))),
+    behindText(server, last),
     server['wounded'] === true
       ? 'heals: its log had lost entries'
       : server['replication'] === 'snapshot'
@@ -169,6 +167,12 @@ function describeCluster(view: Fields): string {
     waiting.length === 0 ? '' : `waiting to be added: ${waiting.join(', ')}\n`,
   ];
   return lines.join('');
+}
+
+/** A new leader knows nothing of the log of a server that it has not heard. */
+function behindText({ is_leader: isLeader, alive, match_index: matchIndex }: Fields, lastIndex: number): string {
+  if (isLeader === true || alive === null) return '-';
+  return alive === false && matchIndex === 0 ? 'unknown' : String(Math.max(0, lastIndex - Number(matchIndex)));
 }
 
 function whyNone({ issues }: Fields): string {

@@ -26,7 +26,7 @@ export function healthCommand(): Command {
 }
 
 const AGENT_ADVICE =
-  'an agent serves no HTTP unless it was started with --http-addr, such as 127.0.0.1:8080; ' +
+  'if this is an agent: it serves no HTTP unless it was started with --http-addr, such as 127.0.0.1:8080; ' +
   'a server tells whether the agent is alive: carillon cluster members --url http://SERVER:8080';
 
 function withAgentAdvice(error: unknown, url: string): unknown {
