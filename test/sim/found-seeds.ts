@@ -243,4 +243,16 @@ export const FOUND_SEEDS: readonly FoundSeed[] = [
     what: 'a leader stayed in office while a write without entries hung, and all proposals waited for that write',
     commit: '62283db3',
   },
+  {
+    seed: 33_478,
+    events: 8_000,
+    what: 'this harness did not know that a run by a parent may stand in line in a backup',
+    commit: '62283db3',
+  },
+  {
+    seed: 34_010,
+    events: 8_000,
+    what: 'a server whose log had begun anew before entry 1 did not start with a damaged state, though the others had it',
+    commit: '62283db3',
+  },
 ];

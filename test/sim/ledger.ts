@@ -7,14 +7,15 @@
 import { CATCH_UP_WINDOW_MS, nextDue } from '../../src/jobs/catch-up.ts';
 import type { FireOutcome, FireReason } from '../../src/jobs/fire.ts';
 import { countInstants, nextInstant } from '../../src/jobs/next.ts';
-import { CAUSE } from '../../src/jobs/run.ts';
 import type { Zones } from '../../src/jobs/zone.ts';
 import { Schedules } from '../../src/scheduler/leader/schedules.ts';
 import { versionsNow } from '../../src/scheduler/state/calendars.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { FireRow, JobRow, RunRow, StateRow } from '../../src/scheduler/state/rows.ts';
+import type { FireRow, JobRow, StateRow } from '../../src/scheduler/state/rows.ts';
 import type { State } from '../../src/scheduler/state/state.ts';
 import type { StatusRow } from '../../src/scheduler/state/status-row.ts';
+import { ledgerTimeOf } from '../../src/scheduler/state/triggers.ts';
+import { listedRuns } from './vain-waits.ts';
 import { check } from './violation.ts';
 
 interface Stretch {
@@ -155,12 +156,13 @@ export class Ledger {
       const { cursorMs, fireHead, startedRuns } = state.get<StatusRow>(keys.status(uid)) as StatusRow;
       account.cursorMs = cursorMs;
       account.started = startedRuns;
+      // A run that waits for its turn is ended when that comes.
+      const timesInLine = listedRuns(state, uid, 'delayedHead').map(ledgerTimeOf);
       for (let key = fireHead; key !== null; ) {
         const { generation, firstMs, lastMs, count, outcome, older } = state.get<FireRow>(
           keys.fire(uid, key),
         ) as FireRow;
-        // A run that waits for its turn is ended when that comes.
-        const isInLine = state.get<RunRow>(keys.run(uid, `${CAUSE.schedule}${firstMs}`))?.state === 'delayed';
+        const isInLine = timesInLine.includes(firstMs);
         check(outcome !== 'open' || isInLine, () => `${uid}: ${firstMs} was open in the backup, and is so still`);
         account.stretches.unshift({ generation, firstMs, lastMs, count });
         if (outcome === 'open') account.open.add(firstMs);

@@ -44,7 +44,7 @@ export function stopDelayed(world: World, workload: Workload): void {
   for (const { id } of runs) workload.submit(world.steadyLeader, workload.make({ type: 'stop-run', run: id }));
 }
 
-function listedRuns(state: State, uid: string, head: 'openHead' | 'delayedHead'): readonly RunRow[] {
+export function listedRuns(state: State, uid: string, head: 'openHead' | 'delayedHead'): readonly RunRow[] {
   const runs: RunRow[] = [];
   for (let key = state.get<StatusRow>(keys.status(uid))?.[head] ?? null; key !== null; ) {
     const run = state.get<RunRow>(keys.run(uid, key)) as RunRow;
