@@ -52,7 +52,11 @@ async function isLeading(url: string): Promise<boolean> {
 /** The command that starts a node: a package's `bin/carillon`, or this tree with flags for its runtime. */
 export function carillon(runtimeFlags: readonly string[] = []): readonly string[] {
   const program = process.env['CARILLON_BENCH_PROGRAM'];
-  return program === undefined ? [process.execPath, ...nodeFlags(), ...runtimeFlags, MAIN] : [resolve(program)];
+  const flags = [...nodeFlags(), ...runtimeFlags];
+  if (program === undefined) return [process.execPath, ...flags, MAIN];
+  if (flags.length > 0)
+    throw new Error(`a package takes no flags for Node (${flags[0]}): unset CARILLON_BENCH_PROGRAM`);
+  return [resolve(program)];
 }
 
 /** For each node's own runtime, such as those of a profiler. */

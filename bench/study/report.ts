@@ -8,7 +8,7 @@ import { projectRoot } from '../../test/helpers/project-root.ts';
 import { table } from '../markdown.ts';
 import { type Chapter, type Part, SIDES } from './part.ts';
 import { type Kept, readResults } from './results.ts';
-import { readSpeed } from './speed.ts';
+import { readSpeed, type Speed } from './speed.ts';
 
 export async function writeReport(parts: readonly Part[]): Promise<void> {
   const bench = join(projectRoot(), 'bench');
@@ -26,12 +26,12 @@ export async function writeReport(parts: readonly Part[]): Promise<void> {
     chapters.push(chapter);
     for (const [name, svg] of chapter.plots) await writeFile(join(plots, name), svg);
   }
-  const { date } = await readSpeed();
-  await writeFile(join(bench, 'REPORT.md'), reportOf(chapters, all, date));
+  const speed = await readSpeed();
+  await writeFile(join(bench, 'REPORT.md'), reportOf(chapters, all, speed));
   await writeFile(join(bench, 'study', 'results', 'README.md'), detailsOf(chapters, all));
 }
 
-function reportOf(chapters: readonly Chapter[], results: readonly Kept[], speedDate: string): string {
+function reportOf(chapters: readonly Chapter[], results: readonly Kept[], speed: Speed): string {
   const rows = chapters
     .flatMap(({ comparisons = [] }) => comparisons)
     .map(({ what, values }) => [what, ...SIDES.map((side) => values[side] ?? '')]);
@@ -45,8 +45,8 @@ the work. Here both did the same work on the same machine, with three servers an
     `## How this was measured
 
 - All nodes and the load share one machine with two processors (${listed(results.map(({ machine }) => machine))}), which does nothing else.
-- Jobs a second, and the time of one job, were measured on ${speedDate}, in rounds in which both took turns: the figures are
-  medians. All else was measured ${datesOf(results)}.
+- Jobs a second, and the time of one job, were measured on ${speed.date} (${speed.machine}), in rounds in turns: the
+  figures are medians. All else was measured ${datesOf(results)}.
 - Dkron is its main branch at 3e5ce60, after 4.0.9. The builds of Carillon are named with the results.
 - [All results](study/results/README.md) have further questions, each table, and the commands that repeat them.`,
   ]);

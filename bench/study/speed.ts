@@ -25,8 +25,8 @@ export interface Speed {
   /** Median of the quotients of the rounds. */
   readonly timesDkron: number;
   readonly sides: Readonly<Record<Side, SideSpeed>>;
-  /** Carillon alone. */
-  readonly atSlowerHour: { readonly perSecond: number; readonly command: string };
+  /** Of Carillon's rounds. */
+  readonly slowestPerSecond: number;
 }
 
 export const speed: Part = {
@@ -40,17 +40,17 @@ export async function readSpeed(): Promise<Speed> {
 }
 
 function writeSpeed(measured: Speed): Chapter {
-  const { date, machine, command, warmUpSeconds, rounds, timesDkron, atSlowerHour } = measured;
+  const { date, machine, command, warmUpSeconds, rounds, timesDkron, slowestPerSecond } = measured;
   const sides = SIDES.map((side) => ({ side, ...measured.sides[side] }));
   const line = (what: string, of: (speed: SideSpeed) => string) => [what, ...sides.map(of)];
   const { Carillon: own, Dkron: other } = measured.sides;
-  const slower = `This is a virtual machine, which has slower hours: at another one Carillon ran ${atSlowerHour.perSecond} jobs each second.`;
+  const slower = `This is a virtual machine, which has slower minutes: in its slowest round Carillon ran ${slowestPerSecond} jobs each second.`;
   return {
     comparisons: [
       comparison('Jobs a second', sides, ({ perSecond }) => `**${writeNumber(perSecond)}**`),
       comparison('One job, from the request to its result', sides, ({ p50Ms }) => `${writeNumber(p50Ms)} ms`),
     ],
-    summary: `Once warm, Carillon runs ${writeNumber(timesDkron)} times as many jobs as Dkron: ${writeNumber(own.perSecond)} and ${writeNumber(other.perSecond)} a second.`,
+    summary: `Once warm, Carillon runs ${writeNumber(timesDkron)} times as many jobs as Dkron in the median round; their medians are ${writeNumber(own.perSecond)} and ${writeNumber(other.perSecond)} a second.`,
     story: `## How fast are they?
 
 A client asks for a job that prints one line, waits for its result, and asks again. With 32 such clients Carillon ran ${writeNumber(own.perSecond)} jobs each second, and
@@ -74,7 +74,6 @@ ${table(
 ).join('\n')}
 
 Three servers and two agents each, medians of ${rounds} rounds in turns: \`${command}\`, on ${date}, ${machine}. ${slower}
-(\`${atSlowerHour.command}\`)
 
 The chapters below measure clusters that had worked for some seconds only, or whose processor time is limited. So compare
 their rates among themselves.`,
