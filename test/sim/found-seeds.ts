@@ -255,4 +255,10 @@ export const FOUND_SEEDS: readonly FoundSeed[] = [
     what: 'a server whose log had begun anew before entry 1 did not start with a damaged state, though the others had it',
     commit: '62283db3',
   },
+  {
+    seed: 34_802,
+    events: 8_000,
+    what: 'a run of a backfill that had stood in line was missed after a time, like a scheduled one',
+    commit: '62283db3',
+  },
 ];

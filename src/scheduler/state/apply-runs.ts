@@ -131,9 +131,11 @@ export function releaseQueued(applying: Applying, row: JobRow, key: string): voi
 }
 
 /** The time begins in which a run must find a place that has waited for something else until now. */
-export function lookForPlace(applying: Applying, row: JobRow, { id, scheduledAtMs }: RunRow): void {
+export function lookForPlace(applying: Applying, row: JobRow, { id, cause, scheduledAtMs }: RunRow): void {
   const { state } = applying;
-  const startByMs = startByOf(applying, row, scheduledAtMs, statusRow(state, row.uid).nextMs);
+  // No next nominal time does the work of a backfill.
+  const dueMs = cause === CAUSE.backfill && isAtLevel(state, 9) ? null : scheduledAtMs;
+  const startByMs = startByOf(applying, row, dueMs, statusRow(state, row.uid).nextMs);
   const reason = hasUnits(state.limits, row.job.limits, applying.loggedMs) ? '' : 'limit';
   patchRun(state, ...partsOfRun(id), { reason, startByMs });
   waitForPlace(applying, row, id, startByMs);
