@@ -2,9 +2,8 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { runEcho } from '../../bench/echo.ts';
 import { judge, RAFT_FLOORS } from '../../bench/figure.ts';
-import { type BenchContext, closedLoop, FULL_SCALE, type Question } from '../../bench/harness.ts';
+import { type BenchContext, FULL_SCALE, type Question } from '../../bench/harness.ts';
 import { connectClient, request } from '../../bench/nats-load.ts';
 import { silentProgress } from '../../bench/progress.ts';
 import { raft, raftSlowDisk } from '../../bench/raft.ts';
@@ -50,12 +49,11 @@ test('the shortest way answers at each server with what the command has printed,
   const target = await startShortestWay();
   t.after(() => target.close());
 
-  for (const url of target.urls) {
-    const answer = await fetch(`${url}/v1/jobs/any/run`, { method: 'POST' });
-    assert.match(await answer.text(), /"exitCode":0,"output":"hello\\n"/);
-  }
-  const { count } = await closedLoop({ target, clients: 40, seconds: 0.2, call: runEcho });
-  assert.ok(count > 0);
+  const run = async (url: string) => (await fetch(`${url}/v1/jobs/any/run`, { method: 'POST' })).text();
+  const answers = await Promise.all(target.urls.flatMap((url) => Array.from({ length: 15 }, () => run(url))));
+
+  assert.equal(new Set(answers).size, 45);
+  for (const answer of answers) assert.match(answer, /"exitCode":0,"output":"hello\\n"/);
 });
 
 test('Raft hosts count each proposal once, one that does not lead refuses, and all of them end', async () => {
