@@ -44,7 +44,7 @@ export function processesIn(directory: string): readonly number[] {
   });
 }
 
-/** What is resident and lies in no file: the rest, mostly Node's own program, all processes of a machine share. */
+/** Resident memory without mapped files, such as Node's binary, which processes share. */
 export function anonymousBytes(pid: number): number {
   try {
     return 1_024 * sumOf(`/proc/${pid}/status`, /^RssAnon:\s+(\d+)/gm);

@@ -2,8 +2,8 @@
  * Whether the cluster of a server has had jobs. Its state knows that, but opens only after the hall has decided who may run. So
  * `node.json` keeps what the state said last, and the next start says it from its first word on.
  *
- * The note may lag: after a crash just behind the first job, a recovery or a time as a single node, a server says "no" until its
- * state is open. Another cluster of its name may start meanwhile, and both then tell of the conflict.
+ * The note may wrongly say "no": after a crash right after the first job, after a recovery, or if `carillon dev` has used the
+ * directory. Another cluster of the same name can then start before the state is open. Both go on, and warn of the conflict.
  */
 import { messageOf } from '../base/errors.ts';
 import type { Log } from '../base/telemetry.ts';
