@@ -3,6 +3,7 @@ import { counted } from '../base/counted.ts';
 import { type WallClock, writeInstant } from '../jobs/instant.ts';
 import { missWords } from '../jobs/lack-words.ts';
 import { isOver } from '../jobs/pause.ts';
+import { startsBy } from '../jobs/starts-by.ts';
 import { runView } from '../scheduler/state/reader.ts';
 import type { JobView } from '../scheduler/state/views.ts';
 import type { FailureFilter, JobFailures } from './backend/list-failures.ts';
@@ -112,7 +113,7 @@ async function linesOf(
   const lineOf = async ({ job, zone, paused }: JobView): Promise<readonly JsonOut[]> => {
     const found = await context.backend.missed(job.name, { fromMs, toMs, also, timesMax });
     if (found === undefined) return [];
-    const { stretches, times, others } = found;
+    const { stretches, times, others, lackingParents } = found;
     const count = stretches.reduce((sum, stretch) => sum + stretch.count, 0);
     if (count + others.paused + others.restored + others.skipped === 0) return [];
     const shown = stretches.slice(0, limit).map(({ firstMs, lastMs, ...stretch }) => ({
@@ -126,6 +127,8 @@ async function linesOf(
         job: job.name,
         zone,
         parent_job: job.parentJob,
+        parents: [...startsBy(job).parents],
+        lacking_parents: [...lackingParents],
         paused: paused && !isOver(paused, clock.nowMs) ? writePause(paused) : null,
         count,
         first: writeInstantOrNull(oldest?.firstMs ?? null),

@@ -296,7 +296,7 @@ export class FakeBackend implements Backend {
 
   async missed(job: string, range: MissedRange) {
     this.missedRange = range;
-    const nothing = { stretches: [], times: [], others: { paused: 0, restored: 0, skipped: 0 } };
+    const nothing = { stretches: [], times: [], others: { paused: 0, restored: 0, skipped: 0 }, lackingParents: [] };
     return this.stored.has(job) ? { ...(this.missedTimes.get(job) ?? nothing), index: this.index } : undefined;
   }
 

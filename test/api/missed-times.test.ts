@@ -126,3 +126,30 @@ test('of successes of a parent that started no run the newest one counts, until 
   assert.deepEqual((await missed()).times, []);
   assert.equal(machine.fires(child).at(-1)?.isMadeUp, true);
 });
+
+test("the newest time lacks the parents that have not succeeded since its day began on the job's clock", async () => {
+  const machine = new Machine();
+  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
+  for (const name of ['load', 'check']) machine.put({ name });
+  const job = { schedule: '30 * * * *', timezone: 'Asia/Tokyo', catchUp: 'none', after: ['load', 'check'] } as const;
+  const uid = machine.put(job);
+  machine.node('n1');
+  const succeed = (name: string) => {
+    const result = machine.submit({ type: 'run-job', name });
+    assert.ok(result.type === 'run');
+    machine.finish(executionIdOf(result.run.id, 0, 1), 'succeeded');
+  };
+  const lackingUntil = async (hours: number) => {
+    const range = { fromMs: NOON_MS, toMs: NOON_MS + hours * HOUR_MS, also: [], timesMax: 0 };
+    return (await readMissed(diskOf(machine), schedules, machine.job(uid), range)).lackingParents;
+  };
+  succeed('load');
+  // Midnight in Tokyo is three hours after noon in UTC.
+  machine.nowMs += 4 * HOUR_MS;
+  machine.fire(uid);
+
+  assert.deepEqual([await lackingUntil(3), await lackingUntil(4)], [['check'], ['load', 'check']]);
+  succeed('check');
+
+  assert.deepEqual([await lackingUntil(3), await lackingUntil(4)], [[], ['load']]);
+});

@@ -86,6 +86,35 @@ test('backfill --all begins with parents, whose children may then have nothing t
   assert.equal(out, 'b  1 succeeded\na  1 succeeded\n');
 });
 
+test('backfill --all fills each job after all jobs above it, whether it names them as its parent or in after', async () => {
+  const { cli, backend } = await door();
+  const above = { a: { after: ['b', 'c failed'] }, b: { parentJob: 'c' }, c: { after: ['d'] }, d: {} };
+  for (const [name, fields] of Object.entries(above)) {
+    const view = jobView(name);
+    backend.stored.set(name, { ...view, job: { ...view.job, ...fields } });
+    backend.missedTimes.set(name, missed(['12:04']));
+  }
+
+  const { out } = await cli(['job', 'backfill', '--all', '--missing', '--parallel', '1']);
+
+  assert.equal(out, 'd  1 succeeded\nc  1 succeeded\nb  1 succeeded\na  1 succeeded\n');
+});
+
+test('backfill --all leaves out a job that lacks the end of a parent, and one that is named runs', async () => {
+  const { cli, backend, times } = await door();
+  backend.missedTimes.set('a', { ...missed(['12:06', '12:04']), lackingParents: ['load', 'check'] });
+
+  const dry = await cli(['job', 'backfill', '--all', '--missing', '--dry-run']);
+  const all = await cli(['job', 'backfill', '--all', '--missing', '--json']);
+  assert.deepEqual(times(), []);
+  await cli(['job', 'backfill', 'a', '--missing']);
+
+  assert.match(dry.out, /missed: window-passed; needs load and check first\n/);
+  assert.deepEqual([all.code, JSON.parse(all.out)], [1, { job: 'a', succeeded: 0, failed: 0, left: 2 }]);
+  assert.match(all.error, /job a is left out, since load and check have not ended as it needs \(after\)/);
+  assert.deepEqual(times(), ['12:04', '12:06']);
+});
+
 test('a backfill of many jobs is refused as a whole if it has too many times, or does not say which are missing', async () => {
   const { cli, backend, times } = await door();
   const { stretches, ...rest } = missed(['12:04']);

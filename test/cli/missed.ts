@@ -7,5 +7,5 @@ export function missed(clocks: readonly string[], others: Partial<MissedTimes['o
     (atMs) =>
       ({ firstMs: atMs, lastMs: atMs, count: 1, outcome: 'missed', reason: 'window-passed', index: 7 }) as const,
   );
-  return { times, stretches, others: { paused: 0, restored: 0, skipped: 0, ...others } };
+  return { times, stretches, others: { paused: 0, restored: 0, skipped: 0, ...others }, lackingParents: [] };
 }

@@ -33,3 +33,23 @@ test('everything is held for maintenance, and one command makes up for it afterw
   assert.match(outcome, /^tick {2}\d+ succeeded$/m);
   assert.deepEqual(await missed(), []);
 });
+
+test('a backfill of all jobs runs the times of a job only when the parent that they waited for has succeeded', async () => {
+  const node = await startDevNode();
+  const put = (name: string, ...flags: string[]) =>
+    node.cli('job', 'put', '--name', name, '--command', 'true', ...flags);
+  await put('load', '--schedule', '@manually');
+  await put('invoices', '--schedule', '* * * * * *', '--after', 'load', '--start-within', '1s', '--targets', '1');
+  await until('a time is missed', async () => (await node.call('GET', '/v1/missed')).items[0]);
+  const to = new Date().toISOString();
+  const fill = () => node.cli('job', 'backfill', '--all', '--missing', '--to', to);
+
+  const early = await fill();
+  await node.cli('job', 'run', 'load');
+  const late = await fill();
+
+  assert.deepEqual([early.code, early.out], [1, '']);
+  assert.match(early.error, /job invoices is left out, since load has not ended as it needs/);
+  assert.equal(late.code, 0, late.error);
+  assert.match(late.out, /^invoices {2}\d+ succeeded\n$/);
+});

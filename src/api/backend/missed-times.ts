@@ -6,9 +6,11 @@
  * newest success counts.
  */
 import type { NamedTimes } from '../../jobs/catch-up.ts';
+import { dayStartOf } from '../../jobs/day-start.ts';
 import type { FireReason, MissedKind } from '../../jobs/fire.ts';
 import { countInstants, previousInstant } from '../../jobs/next.ts';
 import { CAUSE } from '../../jobs/run.ts';
+import { missingParents, startsBy } from '../../jobs/starts-by.ts';
 import type { Schedules } from '../../scheduler/leader/schedules.ts';
 import { executionsOf } from '../../scheduler/state/reader.ts';
 import { RESTORED } from '../../scheduler/state/restored.ts';
@@ -45,6 +47,8 @@ export interface MissedTimes {
   readonly times: readonly number[];
   /** How many there are of each kind that was not asked for. */
   readonly others: Readonly<Record<MissedKind, number>>;
+  /** Parents (`after`) that have not ended as the job needs since the day of the newest time began. */
+  readonly lackingParents: readonly string[];
 }
 
 interface Found extends MissedStretch {
@@ -59,7 +63,7 @@ export async function readMissed(
   row: JobRow,
   { fromMs, toMs, also, timesMax }: MissedRange,
 ): Promise<MissedTimes> {
-  const { fireHead, lastErrorMs } = reader.get<StatusRow>(keys.status(row.uid)) as StatusRow;
+  const { fireHead, lastErrorMs, arrived } = reader.get<StatusRow>(keys.status(row.uid)) as StatusRow;
   const found: Found[] = [];
   const madeUp: FireRow[] = [];
   for await (const fire of newestFires(reader, row.uid, toMs)) {
@@ -91,12 +95,26 @@ export async function readMissed(
     stretches: wanted.map(({ kind: _, reading: __, ...stretch }) => stretch),
     times: timesIn(wanted, timesMax),
     others,
+    lackingParents: lackingParents(row, arrived, wanted),
   };
+}
+
+/** A time without a reading had its parents: its run began, or they started it. */
+function lackingParents({ job }: JobRow, arrived: StatusRow['arrived'], stretches: readonly Found[]) {
+  const newest = stretches.find(({ reading }) => reading !== null);
+  if (!newest?.reading || job.after === null || !startsBy(job).isScheduled) return [];
+  const sinceMs = dayStartOf(newest.reading.context, newest.lastMs);
+  return sinceMs === null ? [] : missingParents(job, arrived, sinceMs);
 }
 
 const HOUR_MS = 3_600_000;
 const LOST = { count: 1, outcome: 'lost', reason: '', index: null, kind: 'missed', reading: null } as const;
-const NOTHING: MissedTimes = { stretches: [], times: [], others: { paused: 0, restored: 0, skipped: 0 } };
+const NOTHING: MissedTimes = {
+  stretches: [],
+  times: [],
+  others: { paused: 0, restored: 0, skipped: 0 },
+  lackingParents: [],
+};
 
 /** Undefined: the time ran, may still run, or a backfill has made up for it or does so now. */
 function kindOf({ outcome, reason, isMadeUp, fills }: FireRow): Found['kind'] | undefined {

@@ -134,6 +134,11 @@ export const MISSED_LINE = object(
     job: text('the name of the job'),
     zone: text('the time zone of its schedule'),
     parent_job: text('the job whose successes start this one; may be empty'),
+    parents: listOf(text(), 'that job, or those that `after` names'),
+    lacking_parents: listOf(
+      text(),
+      'those of `after` that have not ended as the job needs since the day of `last` began',
+    ),
     paused: orNull(as(PAUSE, 'the pause that holds the job back now')),
     count: whole('how many times there are'),
     first: orNull(time('the oldest of them')),

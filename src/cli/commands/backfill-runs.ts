@@ -10,7 +10,7 @@ import { lookUntilEnded } from '../../client/run-end.ts';
 import type { Session } from './client-command.ts';
 import type { RunAnswer } from './ended-run.ts';
 import type { Document } from './job-file.ts';
-import { type MissedFlags, missedLines } from './missed-lines.ts';
+import { type MissedFlags, type MissedWish, missedLines } from './missed-lines.ts';
 
 /** Most runs end within the first call. */
 const FIRST_WAIT = '5s';
@@ -91,19 +91,25 @@ export interface Stretch {
 /** The times that a line counts, one by one, oldest first. */
 export async function recordedTimes(
   session: Pick<Session, 'ask'>,
-  { job: name, count, first, last }: MissedLine,
+  whole: MissedLine,
   flags: MissedFlags,
 ): Promise<readonly string[]> {
+  const { job: name, count, last } = whole;
   mustNotBeTooMany(count, `${name} has`);
   const times: string[] = [];
   for (let toMs = Date.parse(String(last)); times.length < count; toMs = Date.parse(times.at(-1) as string) - 1) {
-    const wish = { ...flags, name, from: String(Date.parse(String(first))), to: String(toMs) };
+    const wish = { ...wishFor(whole, flags), to: String(toMs) };
     const [line] = await missedLines(session, wish, { times: String(NAMED_MAX), limit: '1' });
     // Another backfill may have run the rest meanwhile.
     if (line === undefined || line.times.length === 0) break;
     times.push(...line.times);
   }
   return times.reverse();
+}
+
+/** Asks again for the times of a line. */
+export function wishFor({ job: name, first, last }: MissedLine, flags: MissedFlags): MissedWish {
+  return { ...flags, name, from: String(Date.parse(String(first))), to: String(Date.parse(String(last))) };
 }
 
 export function mustNotBeTooMany(count: number, whose: string): void {

@@ -4,7 +4,7 @@ import { counted } from '../../base/counted.ts';
 import { CodedError } from '../../base/errors.ts';
 import { isOfOneRequest } from '../../client/client.ts';
 import { CLIENT_FAILED, JOB_FAILED } from '../exit-codes.ts';
-import { fillTimes, leftText, mustNotBeTooMany, recordedTimes } from './backfill-runs.ts';
+import { fillTimes, leftText, mustNotBeTooMany, recordedTimes, wishFor } from './backfill-runs.ts';
 import type { Session } from './client-command.ts';
 import { type MissedFlags, missedLines, othersText, whyText } from './missed-lines.ts';
 import { table, when } from './output.ts';
@@ -42,6 +42,12 @@ export async function fillAll(session: Session, flags: Flags, parallel: number):
   const fillJob = async (line: MissedLine): Promise<void> => {
     const { job: name } = line;
     try {
+      const lacking = await stillLacking(session, line, flags);
+      if (lacking.length > 0) {
+        exitCode ||= JOB_FAILED;
+        if (isJson) print(`${JSON.stringify({ job: name, succeeded: 0, failed: 0, left: line.count })}\n`);
+        return note(lackText(name, lacking));
+      }
       const times = await recordedTimes(session, line, flags);
       const outcome = await fillTimes(session, name, times, { parallel: 1, tell: () => {} });
       const { succeeded, failed, left } = outcome;
@@ -61,11 +67,8 @@ export async function fillAll(session: Session, flags: Flags, parallel: number):
       exitCode = CLIENT_FAILED;
     }
   };
-  const free = lines.filter((line) => !held.includes(line));
-  // A parent starts its children: afterwards some of them have nothing to make up for.
-  for (const isChild of [false, true]) {
-    const some = free.filter((line) => (line.parent_job !== '') === isChild);
-    const next = some.values();
+  for (const wave of parentsBeforeChildren(lines.filter((line) => !held.includes(line)))) {
+    const next = wave.values();
     const lane = async (): Promise<void> => {
       for (const line of next) await fillJob(line);
     };
@@ -74,14 +77,38 @@ export async function fillAll(session: Session, flags: Flags, parallel: number):
   return exitCode;
 }
 
+/** A parent starts its children, or lets their times run: afterwards some of them have nothing to make up for. */
+function* parentsBeforeChildren(lines: readonly MissedLine[]): Generator<readonly MissedLine[]> {
+  for (let left = lines; left.length > 0; ) {
+    const names = new Set(left.map(({ job }) => job));
+    const later = new Set(left.filter(({ parents }) => parents.some((parent) => names.has(parent))));
+    // Jobs that were changed between two pages of the list may seem to form a ring.
+    if (later.size === left.length) later.clear();
+    yield left.filter((line) => !later.has(line));
+    left = [...later];
+  }
+}
+
+/** A backfill waits for no parent, so it would do what `after` keeps the job from. Parents may have been filled since the list was read. */
+async function stillLacking(session: Session, line: MissedLine, flags: Flags): Promise<readonly string[]> {
+  if (line.lacking_parents.length === 0) return [];
+  const [now] = await missedLines(session, wishFor(line, flags), { limit: '1' });
+  return now?.lacking_parents ?? [];
+}
+
+function lackText(name: string, parents: readonly string[]): string {
+  const lack = `${parents.join(' and ')} ${parents.length === 1 ? 'has' : 'have'} not ended as it needs (after)`;
+  return `job ${name} is left out, since ${lack}: repeat the command then; a job that is named runs all the same`;
+}
+
 function plannedText(lines: readonly MissedLine[]): string {
   const nowMs = Date.now();
-  const rows = lines.map(({ job, count, first, last, stretches }) => [
+  const rows = lines.map(({ job, count, first, last, stretches, lacking_parents: lacking }) => [
     job,
     String(count),
     when(first, nowMs),
     last === first ? '-' : when(last, nowMs),
-    [...new Set(stretches.map(whyText))].join(', '),
+    `${[...new Set(stretches.map(whyText))].join(', ')}${lacking.length === 0 ? '' : `; needs ${lacking.join(' and ')} first`}`,
   ]);
   return table(['JOB', 'TIMES', 'FIRST', 'LAST', 'WHY'], rows, '');
 }

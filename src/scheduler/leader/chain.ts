@@ -10,8 +10,9 @@ import {
   type PlannedFire,
   planFires,
 } from '../../jobs/catch-up.ts';
+import { dayStartOf } from '../../jobs/day-start.ts';
 import type { Job } from '../../jobs/job.ts';
-import { nextInstant, previousInstant } from '../../jobs/next.ts';
+import { nextInstant } from '../../jobs/next.ts';
 import { heldUntilMs, pausesOf } from '../../jobs/pause.ts';
 import { lineOf } from '../../jobs/promise.ts';
 import { parseSchedule } from '../../jobs/schedule.ts';
@@ -182,11 +183,7 @@ function link(row: JobRow, source: FireSource, cursorMs: number, planned: readon
 
 /** If a job waits for others at its times, these must have ended on the same day. */
 function dayStart({ after }: Job, { context }: FireSource, nominalMs: number): Pick<FireItem, 'dayStartMs'> {
-  const midnight = after === null ? undefined : parseSchedule(lineOf('00:00'));
-  if (midnight?.type !== 'schedule') return {};
-  // The clock may leave midnight out, or show it twice.
-  const clock = { ...context, clockChange: { missing: 'next', repeated: 'once' } } as const;
-  const dayStartMs = previousInstant(midnight.schedule, clock, nominalMs);
+  const dayStartMs = after === null ? null : dayStartOf(context, nominalMs);
   return dayStartMs === null ? {} : { dayStartMs };
 }
 
