@@ -8,6 +8,7 @@ import type { ExecutionView, JobView } from '../scheduler/state/views.ts';
 import { whyNoLeader } from './backend/disk-facts.ts';
 import { LIST_MAX } from './backend/list-executions.ts';
 import { type Answer, type ApiContext, type Call, clockOf, warningHeader, withWarnings } from './call.ts';
+import { checkText, warningsOf } from './health-checks.ts';
 import { isPlainJob, jobAnswer, writeBriefJob, writeJob } from './job-json.ts';
 import { type JsonOut, shorten } from './json-text.ts';
 import { problem } from './problem.ts';
@@ -181,11 +182,13 @@ async function getIsLeader(context: ApiContext, _call: Call): Promise<Answer> {
 
 async function getHealth(context: ApiContext, _call: Call): Promise<Answer> {
   const health = await context.backend.health();
-  const issues = health.checks.filter((check) => !check.isOk).map((check) => `${check.name}: ${check.detail}`);
+  const issues = health.checks.filter((check) => !check.isOk).map(checkText);
+  const warnings = warningsOf(health.checks);
   const isHealthy = issues.length === 0;
   const body = {
     status: isHealthy ? 'healthy' : 'unhealthy',
     ...(isHealthy ? {} : { issues }),
+    ...(warnings.length === 0 ? {} : { warnings }),
     leader: health.isLeader,
     leader_name: health.leader?.name ?? null,
     term: health.term,

@@ -19,6 +19,7 @@ import {
   leaderCheck,
   logCheck,
   roomCheck,
+  serversCheck,
   sessionCheck,
   stateCheck,
 } from '../api/backend/disk-facts.ts';
@@ -177,13 +178,15 @@ export class ServerSide {
   #checks(reader: DiskReader) {
     const { config, platform, self, room } = this.#options;
     const { isDraining } = this;
+    const [leader, hearing] = [this.progress?.leader ?? null, this.#hearing];
     return [
-      leaderCheck(reader, this.progress?.leader ?? null, this.#hearing),
+      leaderCheck(reader, leader, hearing),
       { name: 'not-draining', isOk: !isDraining, detail: isDraining ? 'the node is about to stop' : '' },
       logCheck(this.progress?.isDiskHanging === true),
       stateCheck(reader),
       sessionCheck(reader, self, config.slots),
       roomCheck(reader, room.shortage),
+      serversCheck(reader, leader, hearing),
       ...(platform.checks?.() ?? []),
     ];
   }

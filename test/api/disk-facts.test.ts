@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Hearing, leaderCheck, roomCheck, stateCheck } from '../../src/api/backend/disk-facts.ts';
+import { type Hearing, leaderCheck, roomCheck, serversCheck, stateCheck } from '../../src/api/backend/disk-facts.ts';
 import { DiskReader } from '../../src/api/backend/disk-reader.ts';
+import { warningsOf } from '../../src/api/health-checks.ts';
 import { encodeRow } from '../../src/scheduler/state/row-bytes.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type { MetaRow, NodeRow } from '../../src/scheduler/state/rows.ts';
@@ -31,6 +32,22 @@ test('without a leader the check says what an operator can do about it', () => {
     'no leader is known: an election takes about a second',
   );
   assert.equal(textOf('nats:4222'), 'no leader is known: NATS at nats:4222 does not answer');
+});
+
+test('a server that has a leader warns of those that it does not hear, and says when none may follow them', () => {
+  const reader = new DiskReader(() => ({ get: () => undefined }) as unknown as Storage);
+  const voters = ['a', 'b', 'c', 'd', 'e'];
+  const warnings = (heard: Hearing['heard'], leader: string | null = 'a') => {
+    const hearing = { voters, heard, standing: null };
+    return warningsOf([leaderCheck(reader, leader, hearing), serversCheck(reader, leader, hearing)]);
+  };
+
+  assert.deepEqual(warnings(new Set('abcde')), []);
+  assert.deepEqual(warnings(new Set('abce')), ['servers: nothing is heard of d']);
+  assert.deepEqual(warnings(new Set('ace')), [
+    'servers: nothing is heard of b, d; if one more server fails, no job fires',
+  ]);
+  assert.deepEqual([warnings(new Set('a'), null), warnings('nats:4222')], [[], []]);
 });
 
 test('a server without a state is not ready, and one that takes a backup is, and says that nothing runs', () => {

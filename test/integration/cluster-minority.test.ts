@@ -25,7 +25,14 @@ test('a server without a majority reads and refuses writes by NATS as by HTTP, a
     return text.startsWith(expected) ? true : undefined;
   });
 
-  await Promise.all(others.map((name) => cluster.stop(name, 'SIGKILL')));
+  const [first = '', second = ''] = others;
+  await cluster.stop(first, 'SIGKILL');
+  const warning = `warning: servers: nothing is heard of ${first}; if one more server fails, no job fires\n`;
+  await until('both doors warn of the server that is gone', async () => {
+    const answers = await Promise.all([cluster.anyServer.cli('health'), byNats('health')]);
+    return answers.every(({ code, error }) => code === 0 && error.endsWith(warning)) || undefined;
+  });
+  await cluster.stop(second, 'SIGKILL');
   await until('the leader is gone', async () => ((await byHttp('GET', '/readyz')).status === 503 ? true : undefined));
 
   await until('the agent says that no leader answers it', async () =>

@@ -18,6 +18,9 @@ test('one full server stops nobody; with most of them full jobs are refused and 
   await until('a time has run', async () => (/"outcome":"ran"/.test(await fires()) ? true : undefined));
   const ready = await cluster.servers.get('s1')?.call('GET', '/readyz?verbose');
   assert.match(ready?.text ?? '', /^\[\+\] disk ok: [0-9]+ MiB free, no work starts here$/m);
+  const health = await cluster.servers.get('s1')?.cli('health');
+  assert.deepEqual([health?.code, health?.out], [0, 'healthy\n']);
+  assert.match(health?.error ?? '', /warning: disk: [0-9]+ MiB free, no work starts here$/m);
 
   await cluster.call('POST', '/v1/cluster/transfer?to=s1').catch(() => {});
   await until('the full server leads no longer', async () => ((await cluster.leader()) === 's1' ? undefined : true));

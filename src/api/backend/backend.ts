@@ -18,10 +18,10 @@ import type { FinishedRun, Result, Submission } from '../../scheduler/state/inte
 import type { RecordRow } from '../../scheduler/state/records.ts';
 import type { ClusterSettings } from '../../scheduler/state/settings.ts';
 import type { ExecutionView, FireView, JobView, NodeView, RunView } from '../../scheduler/state/views.ts';
+import type { Check } from '../health-checks.ts';
 import type { ChangeListener } from './change-feed.ts';
 import type { EndedCount } from './count-ended.ts';
 import type { StartsRange } from './count-starts.ts';
-import type { Check } from './disk-facts.ts';
 import type { AuditFilter, AuditPage } from './list-audit.ts';
 import type { ExecutionOrder } from './list-executions.ts';
 import type { FailureFilter, FailuresPage } from './list-failures.ts';

@@ -7,13 +7,8 @@ import { keys } from '../../scheduler/state/row-keys.ts';
 import type { JobRow, MetaRow, NodeRow } from '../../scheduler/state/rows.ts';
 import { shortageText } from '../../scheduler/state/shortage.ts';
 import { roomText, type Shortage } from '../../store/shortage.ts';
+import type { Check } from '../health-checks.ts';
 import type { DiskReader } from './disk-reader.ts';
-
-export interface Check {
-  readonly name: string;
-  readonly isOk: boolean;
-  readonly detail: string;
-}
 
 /** nodeIds of the servers that vote, and of the nodes that are heard, this one among them; a text: NATS there is silent. */
 export interface Hearing {
@@ -29,6 +24,15 @@ export function leaderCheck(reader: DiskReader, leader: string | null, hearing: 
   return { name: 'leader', isOk: true, detail: nameOf(reader, leader) };
 }
 
+/** A cluster that has a leader works on without some servers, and so hides that they are gone. */
+export function serversCheck(reader: DiskReader, leader: string | null, { voters, heard }: Hearing): Check {
+  // Without a leader, or without NATS, another check names the cause.
+  const silent = leader === null || typeof heard === 'string' ? [] : voters.filter((voter) => !heard.has(voter));
+  const risk = voters.length - silent.length > majorityOf(voters) ? '' : '; if one more server fails, no job fires';
+  const detail = silent.length === 0 ? '' : `nothing is heard of ${namesOf(reader, silent)}${risk}`;
+  return { name: 'servers', isOk: true, detail };
+}
+
 /** What the leader's check says where there is none; undefined while somebody leads. */
 export function whyNoLeader(checks: readonly Check[]): string | undefined {
   return checks.find(({ name, isOk }) => name === 'leader' && !isOk)?.detail;
@@ -38,10 +42,9 @@ export function whyNoLeader(checks: readonly Check[]): string | undefined {
 function whyNone(reader: DiskReader, { voters, heard, standing }: Hearing): string {
   if (typeof heard === 'string') return `NATS at ${heard} does not answer`;
   const silent = voters.filter((voter) => !heard.has(voter));
-  const needed = Math.floor(voters.length / 2) + 1;
-  const namesOf = (nodes: readonly string[]): string => nodes.map((node) => nameOf(reader, node)).join(', ');
+  const needed = majorityOf(voters);
   const rule = `it takes ${needed} of ${voters.length} servers to elect one`;
-  if (voters.length - silent.length < needed) return `${rule}, and nothing is heard of ${namesOf(silent)}`;
+  if (voters.length - silent.length < needed) return `${rule}, and nothing is heard of ${namesOf(reader, silent)}`;
   if (standing?.isWounded === true)
     return (
       'the log of this server has lost entries, so it gives no vote until a leader has healed it; where that is so on most ' +
@@ -49,7 +52,7 @@ function whyNone(reader: DiskReader, { voters, heard, standing }: Hearing): stri
     );
   const { silentVoters = [] } = standing ?? {};
   if (voters.length - silentVoters.length >= needed) return 'an election takes about a second';
-  return `${rule}, and ${namesOf(silentVoters)} did not answer the last election: look at the log and the disk there`;
+  return `${rule}, and ${namesOf(reader, silentVoters)} did not answer the last election: look at the log and the disk there`;
 }
 
 /** A server whose disk hangs answers reads of what it has, and can acknowledge nothing. */
@@ -59,6 +62,14 @@ export function logCheck(isDiskHanging: boolean): Check {
     isOk: !isDiskHanging,
     detail: isDiskHanging ? 'the disk has not written the log for seconds' : '',
   };
+}
+
+function majorityOf(voters: readonly string[]): number {
+  return Math.floor(voters.length / 2) + 1;
+}
+
+function namesOf(reader: DiskReader, nodes: readonly string[]): string {
+  return nodes.map((node) => nameOf(reader, node)).join(', ');
 }
 
 function nameOf(reader: DiskReader, node: string): string {

@@ -86,6 +86,9 @@ export const HEALTH = object(
   {
     status: word(['healthy', 'unhealthy']),
     issues: optional(listOf(text(), 'what is wrong')),
+    warnings: optional(
+      listOf(text(), 'what needs a look although the server can work, such as another one that is not heard'),
+    ),
     zone_data: text('the version of the time zone data that this server works with'),
     leader: yesNo('whether this server leads'),
     leader_name: orNull(text('who leads')),

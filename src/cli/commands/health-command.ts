@@ -1,5 +1,6 @@
 /** `carillon health`: 0 when the node that answers can work, 1 when it cannot, 125 when nothing answers. */
 import type { Command } from 'commander';
+import { warningsOf } from '../../api/health-checks.ts';
 import { CodedError } from '../../base/errors.ts';
 import { accepted, type ClientReply, parseReply } from '../../client/client.ts';
 import { acts, clientGroup, textOf } from './client-command.ts';
@@ -9,9 +10,9 @@ const UNHEALTHY = 1;
 export function healthCommand(): Command {
   const health = clientGroup('health', 'ask a node whether it can work').addHelpText(
     'after',
-    '\nExit code: 0 healthy, 1 unhealthy, 125 no answer.',
+    '\nWarnings, such as of a server that is not heard, go to stderr. Exit code: 0 healthy, 1 unhealthy, 125 no answer.',
   );
-  return acts(health, async ({ client, isJson, print }) => {
+  return acts(health, async ({ client, isJson, print, warn }) => {
     // Without --json what probes see is enough: it needs no token, and an agent has it too.
     const reply = await client
       .call({ operation: isJson ? 'health' : 'ready', timeoutMs: 10_000 })
@@ -19,8 +20,9 @@ export function healthCommand(): Command {
         throw withAgentAdvice(error, client.url);
       });
     // An unhealthy node answers 503, which is an answer here and no failure.
-    const { isHealthy, lines } = read(reply.status === 503 ? reply : accepted(reply, client));
+    const { isHealthy, lines, warnings = [] } = read(reply.status === 503 ? reply : accepted(reply, client));
     print(isJson ? `${reply.text}\n` : lines);
+    if (!isJson) for (const warning of warnings) warn(warning);
     return isHealthy ? 0 : UNHEALTHY;
   });
 }
@@ -40,6 +42,7 @@ function withAgentAdvice(error: unknown, url: string): unknown {
 interface Health {
   readonly isHealthy: boolean;
   readonly lines: string;
+  readonly warnings?: readonly string[];
 }
 
 function read(reply: ClientReply): Health {
@@ -54,8 +57,11 @@ function readDocument(reply: ClientReply): Health {
   return {
     isHealthy: body['status'] === 'healthy',
     lines: `${textOf(body['status'])}, leader: ${textOf(body['leader_name'])}\n${issues.join('')}`,
+    warnings: Array.isArray(body['warnings']) ? body['warnings'].map(String) : [],
   };
 }
+
+const PASSED = /^\[\+\] (\S+) ok: (.+)$/gm;
 
 /** A line for each check, `[-]` in front of those that failed, then `ready` or `not ready`. */
 function readProbe({ status, text }: ClientReply): Health {
@@ -68,7 +74,12 @@ function readProbe({ status, text }: ClientReply): Health {
     );
   }
   const issues = lines.filter((line) => line.startsWith('[-] ')).map((line) => `  ${issueText(line.slice(4))}\n`);
-  return { isHealthy, lines: `${isHealthy ? 'healthy' : 'unhealthy'}\n${issues.join('')}` };
+  const passed = [...text.matchAll(PASSED)].map(([, name = '', detail = '']) => ({ name, isOk: true, detail }));
+  return {
+    isHealthy,
+    lines: `${isHealthy ? 'healthy' : 'unhealthy'}\n${issues.join('')}`,
+    warnings: warningsOf(passed),
+  };
 }
 
 /** Only a node that still starts has the check `cluster`, and nothing has failed there. */

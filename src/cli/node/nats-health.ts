@@ -1,5 +1,5 @@
 /** What is wrong between this node and NATS, in words: which connection has none and why, or whose frames are refused. */
-import type { Check } from '../../api/backend/disk-facts.ts';
+import type { Check } from '../../api/health-checks.ts';
 
 /** Nodes speak every few seconds. */
 const REFUSED_MS = 15_000;
