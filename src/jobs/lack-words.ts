@@ -33,12 +33,14 @@ export interface FullLimit {
 
 /** Behind "waits": what a pending run waits for. */
 export function waitWords(reason: string, lacking: Lacking): string {
-  const { limits = [], heldBy, parents = [], node } = lacking;
+  const { limits = [], heldBy, parents = [], node, lack } = lacking;
   if (heldBy !== undefined) return WAIT_WORDS[heldBy];
   if (parents.length > 0) return `for the end of ${parents.join(' and ')}`;
   if (limits.length > 0) return limits.map(limitWords).join(' and ');
   if (node !== undefined && reason !== 'overlap') return `for a free slot on ${node}, which alone may run it`;
-  return `${(WAIT_WORDS as Readonly<Record<string, string>>)[reason] ?? 'for a node with a free slot'}${lackWords(lacking)}`;
+  const isNoneAble = lack !== undefined && lack.matching === (lack.incapable ?? 0);
+  const place = isNoneAble ? 'for a node' : 'for a node with a free slot';
+  return `${(WAIT_WORDS as Readonly<Record<string, string>>)[reason] ?? place}${lackWords(lacking)}`;
 }
 
 const HOLDERS_MAX = 3;

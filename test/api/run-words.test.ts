@@ -36,11 +36,7 @@ function world(changes: Partial<RunView>) {
 }
 
 for (const [what, changes, words] of [
-  [
-    'a tag that no node has',
-    { ...PENDING, lack: NO_NODE },
-    'for a node with a free slot: no node matched the tag role=gpu',
-  ],
+  ['a tag that no node has', { ...PENDING, lack: NO_NODE }, 'for a node: no node matched the tag role=gpu'],
   ['a shared limit', { ...PENDING, reason: 'limit' }, 'for units of the limit db, held by run 0-2b-h7 of job report'],
 ] as const) {
   test(`a run that waits for ${what} says so in the same words as a run, in the list and as the answer to why`, async () => {
@@ -94,7 +90,7 @@ test('a run whose work nobody could do says so from the start', async () => {
 
   const { json } = await call('GET', '/v1/runs/r1');
 
-  assert.equal(at(json, 'why'), 'waits for a node with a free slot: no program that works for the job was there');
+  assert.equal(at(json, 'why'), 'waits for a node: no program that works for the job was there');
 });
 
 test('a failed run is listed with how its attempt ended and the last line that it printed', async () => {

@@ -58,7 +58,7 @@ test('who waits for a run is sent to the command that shows more of the reason, 
     await noted('for the end of a blackout, in which its job must not run'),
     /; see: carillon calendar list /,
   );
-  assert.match(await noted('for a node with a free slot: no program works for this job'), /; see: carillon node list /);
+  assert.match(await noted('for a node: no program works for this job'), /; see: carillon node list /);
   assert.equal(await noted('until the pause of its job is over'), 'run r2 waits until the pause of its job is over');
 });
 

@@ -415,7 +415,7 @@ test('whoever hears of missed times hears of a run that has waited for ten minut
     assert.deepEqual(
       sent(server).map(({ happening, reason }) => [happening, reason]),
       [
-        ['waiting', 'it has waited for 10m for a node with a free slot: no node matched the tag role=db'],
+        ['waiting', 'it has waited for 10m for a node: no node matched the tag role=db'],
         ['recovered', ''],
       ],
     );

@@ -112,7 +112,7 @@ test('a job without a node for its tags is missed when its next time comes', () 
 
   assert.deepEqual(told(rehearsed), [
     'dump missed 11:00 12:00: no node matched the tag role=db',
-    'dump late 13:00: waited for a node with a free slot: no node matched the tag role=db',
+    'dump late 13:00: waited for a node: no node matched the tag role=db',
   ]);
 });
 
