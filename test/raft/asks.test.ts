@@ -61,16 +61,29 @@ test('a patient read waits for the tick that asks the followers anyway, and cost
   }
   node.flush();
   reads.add(() => {}, true);
-  const frames: number[] = [];
+  const frames: string[][] = [];
 
   for (let tick = 1; tick <= 6; tick += 1) {
     reads.beforeTick(tick * 100);
     node.raft.tick();
-    frames.push(node.flush().length);
+    frames.push(node.flush().map(({ type }) => type));
   }
 
-  assert.deepEqual(frames, Array(6).fill(2));
+  // An append that only tells the commit index is not answered, a heartbeat is.
+  assert.deepEqual(frames, [...Array(5).fill(['append', 'append']), ['heartbeat', 'heartbeat']]);
   assert.equal(node.state.readQueue.round?.asks.length, 1);
+});
+
+test('a patient read of a follower goes to the leader with the next tick', () => {
+  const node = follower();
+  const reads = new PendingReads(node.raft, 600);
+  reads.add(() => {}, true);
+
+  reads.begin(0);
+  const early = node.flush();
+  reads.beforeTick(100);
+
+  assert.deepEqual([early, node.flush().map(({ type }) => type)], [[], ['read-request']]);
 });
 
 test('a read of the leader itself is asked once: nothing of it can get lost', () => {

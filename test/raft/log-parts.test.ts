@@ -108,6 +108,30 @@ test('progress: a stale rejection changes nothing, a true one goes back to the h
   }
 });
 
+test('progress: a follower that the leader went back for is told of each commit that it may have missed', () => {
+  const ways: [state: 'probe' | 'replicate', goBack: (progress: Progress) => void][] = [
+    ['probe', (progress) => progress.retreat(9, 4)],
+    ['replicate', (progress) => progress.retreat(9, 4)],
+    ['replicate', (progress) => progress.becomeProbe()],
+    ['replicate', (progress) => progress.becomeSnapshot()],
+  ];
+  for (const [state, goBack] of ways) {
+    // The first it has taken with its entries, the second came with entries that it lacks.
+    for (const [sentCommit, news] of [
+      [2, [3, 4, 5, 8]],
+      [8, [5, 8]],
+    ] as const) {
+      const progress = Object.assign(new Progress(4, 10, 8, 1_000), { state, sentCommit });
+
+      goBack(progress);
+      progress.advance(9);
+
+      const told = [2, 3, 4, 5, 8].filter((commit) => progress.canRaiseCommit(commit));
+      assert.deepEqual(told, news, `${state}, ${goBack}, after commit ${sentCommit}`);
+    }
+  }
+});
+
 test('progress: an acknowledgement never moves match back or next below it', () => {
   const progress = new Progress(5, 8, 8, 1_000);
 

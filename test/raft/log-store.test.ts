@@ -64,6 +64,21 @@ test('what memory has let go is read from disk, within bounds', async () => {
   same(await disk.read(store, 5, 9, 1), LONG.slice(4, 5));
 });
 
+test('a read of what is compacted gives nothing, and one of a record that is lost or broken fails', async () => {
+  const { disk, store } = await filled();
+
+  await disk.run(new Promise((resolve) => store.compact(8, resolve)));
+  await disk.write([
+    { type: 'delete', key: recordKey(13) },
+    { type: 'put', key: recordKey(17), value: Buffer.from('broken') },
+  ]);
+
+  same(await disk.read(store, 8, 13), []);
+  same(await disk.read(store, 9, 13), LONG.slice(8, 12));
+  await assert.rejects(disk.read(store, 14, 17), { code: 'storage-failed', message: /entry 14 is missing/ });
+  await assert.rejects(disk.read(store, 18, 21), { code: 'storage-failed', message: /entry 18: its record is broken/ });
+});
+
 test('a crash at any moment, with any subset of what was not synced, leaves all that was acknowledged', async () => {
   for (let seed = 0; seed < 200; seed += 1) {
     const random = seededRandom(seed);

@@ -43,6 +43,18 @@ const CASES: readonly (readonly [string, Configuration, ConfigurationChange, Con
       add('d', true, 'a'),
       /being replaced by c already/,
     ],
+    [
+      'a replacement that is asked for again is no rival of itself',
+      of('ab', [learner('c', true, 'a')]),
+      add('c', true, 'a'),
+      'unchanged',
+    ],
+    [
+      'two voters are replaced side by side',
+      of('ab', [learner('c', true, 'a')]),
+      add('d', true, 'b'),
+      of('ab', [learner('c', true, 'a'), learner('d', true, 'b')]),
+    ],
     ['an eighth voter is too many', of('abcdefg'), add('h'), /there would be 8 voters/],
     ['one that replaces is not', of('abcdefg'), add('h', true, 'a'), of('abcdefg', [learner('h', true, 'a')])],
     ['those that are to vote count', of('abcdef', [learner('g')]), add('h'), /there would be 8 voters/],

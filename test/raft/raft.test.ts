@@ -225,6 +225,22 @@ test('logs that diverge over many entries are repaired with about one probe per 
   assert(rejections <= 5, `${rejections} probes`);
 });
 
+test('a leader reads old entries from disk for a follower that lacks them, unless it is deposed first', () => {
+  const readFor = [false, true].map((isDeposed) => {
+    const leader = leaderOf({ entries: entriesOf([1, 1, 1]) });
+    leader.flush();
+    leader.log.cachedFrom = 4;
+    const { term } = leader.state;
+
+    leader.raft.step({ type: 'append-answer', from: '2', to: '1', term, index: 3, isRejected: true, hint: NO_HINT });
+    if (isDeposed) leader.raft.step({ type: 'heartbeat', from: '3', to: '1', term: term + 1, commit: 0, position: 0 });
+
+    return leader.ready().reads.map(({ target }) => target);
+  });
+
+  assert.deepEqual(readFor, [['2'], []]);
+});
+
 test('a window of appends that is lost as a whole is repaired by the next heartbeat', () => {
   const cluster = network(3, { limits: { inflightMessagesMax: 4 } });
   cluster.node('1').raft.campaign();

@@ -46,12 +46,12 @@ class Site {
     return this.run(openSoundState({ disk, log, findSource: () => Promise.resolve(source) }));
   }
 
-  /** Twenty rows as of entry 70, stopped in order or not. */
-  async fill(isClean = false): Promise<string> {
+  /** So many rows as of entry 70, stopped in order or not. */
+  async fill(isClean = false, rows = 20): Promise<string> {
     const opened = await this.open();
     assert(opened !== undefined);
     const state = new State(opened.storage);
-    for (let number = 0; number < 20; number += 1)
+    for (let number = 0; number < rows; number += 1)
       state.put(`finished/0/${number}`, { type: 'finished', run: `s${number}` });
     state.meta = { ...state.meta, appliedIndex: 70, appliedTerm: 3 };
     await this.run(new Promise<void>((resolve) => state.flush(() => resolve())));
@@ -80,6 +80,18 @@ test('a sound state is used as it is, after a crash too', async () => {
   assert.equal(indexOf(opened), 70);
   assert.equal(opened?.isAnew, false);
   assert.deepEqual(site.log.lines, []);
+});
+
+test('a state of more rows than are read at once is sound after a crash, unless its last row is lost', async () => {
+  const site = new Site();
+  const name = await site.fill(false, 4_500);
+
+  const sound = indexOf(await site.open());
+  site.restart();
+  site.drive.database(name).decay('finished/0/999', null);
+  const damaged = indexOf(await site.open());
+
+  assert.deepEqual([sound, damaged], [70, 0]);
 });
 
 test('a state that has lost or changed a row begins anew, and says why', async () => {

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Applying } from '../../src/scheduler/state/applying.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import { INDEX_GAP } from '../../src/scheduler/state/id-index.ts';
-import { type RestoreStep, restore } from '../../src/scheduler/state/restore-rows.ts';
+import { INDEX_GAP, idIndex } from '../../src/scheduler/state/id-index.ts';
+import { beginRecovery, type Recovery, type RestoreStep, restore } from '../../src/scheduler/state/restore-rows.ts';
 import { encodeRow, type WrittenRow } from '../../src/scheduler/state/row-bytes.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type { MetaRow, StateRow } from '../../src/scheduler/state/rows.ts';
@@ -252,6 +252,47 @@ test('a backup from any lower feature level goes on at the level of the new clus
     assert.equal(run?.state, 'running', `level ${level}`);
     checkState(server.machine);
   }
+});
+
+/** The state of this server, which was node n1, goes on as that of a new cluster. */
+function recover({ machine }: Server, changes: Partial<Recovery> = {}): MetaRow {
+  const build = { level: KNOWN_LEVEL, version: '0.9.0' };
+  const nodes = { oldNode: 'n1', node: 'n9' };
+  beginRecovery(machine.state, { backup, term: 7, nowMs: NOON_MS, ...build, ...nodes, ...changes });
+  return machine.state.meta;
+}
+
+test('a recovery counts as an entry of a new term, gives the server its new id, and holds the cluster', () => {
+  const server = leadingServer();
+  const { appliedIndex } = server.machine.state.meta;
+  const row = server.node('n1');
+
+  const meta = recover(server);
+
+  assert.deepEqual([meta.appliedIndex, meta.appliedTerm], [appliedIndex + 1, 7]);
+  assert.deepEqual([server.node('n1'), server.node('n9')], [undefined, { ...row, node: 'n9' }]);
+  assert.deepEqual(meta.restoring, { backup, after: '', rows: 0, isComplete: true });
+});
+
+test('a recovery raises the feature level to that of its build, and keeps the version that has brought a level', () => {
+  const server = leadingServer();
+
+  const raised = recover(server);
+  const again = recover(server, { version: '0.9.1' });
+
+  for (const meta of [raised, again])
+    assert.deepEqual([meta.featureLevel, meta.featureVersion], [KNOWN_LEVEL, '0.9.0']);
+});
+
+test('ids go on far above after each recovery: of the same copy at a later time, or with a clock that is behind', () => {
+  const server = leadingServer();
+
+  const first = idIndex(recover(server));
+  const ofCopy = idIndex(recover(leadingServer(), { nowMs: NOON_MS + MINUTE_MS }));
+  const behind = idIndex(recover(server, { nowMs: NOON_MS - MINUTE_MS }));
+
+  assert.ok(ofCopy > first + MINUTE_MS, `${ofCopy} after ${first}`);
+  assert.ok(behind > first + INDEX_GAP, `${behind} after ${first}`);
 });
 
 test('a recovered cluster takes the results that its server still holds, before what is open counts as lost', () => {

@@ -87,6 +87,24 @@ test('one flush at a time follows what is applied, and tells raft how far it is'
   assert.equal(server.machine.state.unflushed, 0);
 });
 
+test('a token that is made or revoked is on disk at once, while a job waits for the next flush', () => {
+  const server = leadingServer();
+  const unstored = () => server.machine.state.meta.appliedIndex - server.storedIndex;
+  const setToken = (value: { hash: string; role: 'admin' } | null) => {
+    server.submit({ type: 'set-record', kind: 'token', name: 'deploy', value });
+    server.advance(0);
+    return unstored();
+  };
+  put(server, { name: 'first' });
+
+  const made = setToken({ hash: 'a'.repeat(64), role: 'admin' });
+  put(server, { name: 'second' });
+  const job = unstored();
+  const revoked = setToken(null);
+
+  assert.deepEqual({ made, job, revoked }, { made: 0, job: 1, revoked: 0 });
+});
+
 test('a server that is behind says how far the others are', () => {
   const server = new Server();
   server.onApplied = () => server.machine.clock.advance(3);

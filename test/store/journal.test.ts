@@ -139,6 +139,19 @@ test('after a torn write the journal goes on, and reopens whole', async (context
   assert.deepEqual(await look(path), { rows: [...rows.slice(0, -1), 'k50=new'], damage: [] });
 });
 
+test('a torn write whose value looks like earlier records is no damage', async (context) => {
+  const path = await setup(context);
+  const rows = await fill(path, 3);
+  const [file = ''] = await segmentsOf(path);
+  const journal = await open(path, 10_000);
+  await write(journal, { type: 'put', key: 'copy', value: await readFile(file) });
+  await journal.close();
+
+  await truncate(file, (await stat(file)).size - 1);
+
+  assert.deepEqual(await look(path), { rows, damage: [] });
+});
+
 test('a flipped bit at any byte loses nothing unnoticed', async (context) => {
   const path = await setup(context);
   const rows = await fill(path);
