@@ -16,7 +16,7 @@ export interface RaiseOptions {
 /** Proposes a higher feature level once every server runs a build that knows more than the cluster does. */
 export function raiseLevel({ servers, state, log }: RaiseOptions, sessions: Sessions, leader: Leader): void {
   const rows = servers()?.map((server) => sessions.row(server)) ?? [];
-  const common = commonLevel(rows, (row) => sessions.isLive(row));
+  const common = commonLevel(rows, (row) => sessions.isPresent(row));
   if (common === null || isAtLevel(state, common.level)) return;
   const { level: featureLevel, version } = common;
   log.info('the feature level rises, since all servers know it: none can go back to an older build', {
@@ -39,10 +39,13 @@ interface CommonLevel {
  * The highest feature level that all servers know. Null while one of them has not said what it knows or is not heard: it may be
  * coming back with an older build.
  */
-function commonLevel(servers: readonly (NodeRow | undefined)[], isLive: (row: NodeRow) => boolean): CommonLevel | null {
+function commonLevel(
+  servers: readonly (NodeRow | undefined)[],
+  isPresent: (row: NodeRow) => boolean,
+): CommonLevel | null {
   let lowest: CommonLevel | null = null;
   for (const row of servers) {
-    if (row === undefined || !isLive(row)) return null;
+    if (row === undefined || !isPresent(row)) return null;
     const { knownLevel: level = 1, version } = row;
     if (lowest === null || level < lowest.level) lowest = { level, version };
   }

@@ -185,12 +185,17 @@ export class Sessions {
     this.#pulse.unheard(node);
   }
 
+  /** It takes work. */
   isLive(row: NodeRow): boolean {
+    return this.isPresent(row) && !this.#full.has(row.node);
+  }
+
+  /** It is heard, and is not about to stop. */
+  isPresent(row: NodeRow): boolean {
     return (
       row.isOpen &&
       !this.#isClosing(row) &&
       this.#draining.get(row.node) !== row.boot &&
-      !this.#full.has(row.node) &&
       this.#pulse.isLive(row.node, this.#monotonicMs)
     );
   }

@@ -51,6 +51,15 @@ test('the level rises as soon as the last server is heard: a new cluster need no
   assert.equal(server.machine.state.meta.featureLevel, NEXT_LEVEL);
 });
 
+test('a server whose disk is nearly full does not hold the level back', () => {
+  const server = setup();
+  server.beat('s2', { shortage: { freeBytes: 1_000, isScarce: true } });
+
+  server.hello('s3', { isServer: true, knownLevel: NEXT_LEVEL });
+
+  assert.equal(server.machine.state.meta.featureLevel, NEXT_LEVEL);
+});
+
 const UNSURE: readonly { readonly title: string; readonly happen: (server: Server) => readonly string[] }[] = [
   { title: 'has never been heard', happen: () => ['s1', 's2'] },
   {
