@@ -24,6 +24,29 @@ test('links follow one another without a gap, and the last names the first insta
   }
 });
 
+test('times that are old after a downtime miss for want of a slot only once the job has waited for one as long as it may', () => {
+  for (const [changes, heldForMs, expected] of [
+    [{}, HOUR_MS - 1, ['missed window-passed 2', 'run 1']],
+    [{}, HOUR_MS, ['missed no-target 2', 'run 1']],
+    [{ startWithinMs: 10 * MINUTE_MS }, 10 * MINUTE_MS - 1, ['missed window-passed 2', 'run 1']],
+    [{ startWithinMs: 10 * MINUTE_MS }, 10 * MINUTE_MS, ['missed no-target 3']],
+    [{ catchUp: 'all' }, HOUR_MS, ['run 1', 'run 1', 'run 1']],
+  ] as const) {
+    const machine = new Machine();
+    machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
+    const uid = machine.put({ schedule: '0 * * * *', timezone: 'Asia/Tokyo', ...changes });
+    const nowMs = NOON_MS + 3 * HOUR_MS + 30 * MINUTE_MS;
+
+    const items = dueItems(schedules, machine.state, machine.job(uid), nowMs, nowMs - heldForMs);
+
+    assert.deepEqual(
+      items.map(({ plan, reason, count }) => (plan === 'run' ? `run ${count}` : `${plan} ${reason} ${count}`)),
+      expected,
+      `${JSON.stringify(changes)}, held for ${heldForMs} ms`,
+    );
+  }
+});
+
 test('a closing accounts for everything up to now', () => {
   const cases = [
     [{ schedule: '* * * * * *' }, HOUR_MS, 62],

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
+import { missWords } from '../../src/jobs/lack-words.ts';
 import type { Message } from '../../src/messages/message.ts';
 import type { Wish } from '../../src/messages/wishes.ts';
 import { SlowRuns } from '../../src/scheduler/leader/slow-runs.ts';
@@ -73,6 +74,26 @@ test('the message of a missed run names the tag that no node had, as `job why` d
     sent(server).map(({ happening, reason }) => [happening, reason]),
     [['missed', 'no node matched the tag role=db']],
   );
+});
+
+test('the message of times that were missed while nobody led says how many, if they are several', () => {
+  const reason = missWords('window-passed', { lack: undefined, tags: null, nodes: null });
+  for (const [hours, expected] of [
+    [2, reason],
+    [3, `2 nominal times: ${reason}`],
+  ] as const) {
+    const { server } = setup({ schedule: '@every 1h', notify: { on: ['missed'], to: ['ops@example.org'] } });
+    server.role({ role: 'follower' });
+    server.machine.clock.advance((60 * hours + 30) * MINUTE_MS);
+
+    server.lead();
+    server.advance(10 * SECOND_MS, ['n1']);
+
+    assert.deepEqual(
+      sent(server).map(({ reason }) => reason),
+      [expected],
+    );
+  }
 });
 
 test('the message of a run whose node died says why its retries were not used', () => {

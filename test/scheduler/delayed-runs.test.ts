@@ -189,6 +189,7 @@ test('a key is free when its time is over, even if the leader has no time to say
 
   assert.equal(during, id);
   assert.notEqual(after, id);
+  assert.deepEqual([dueIds(machine), machine.state.meta.later], [[], 1], 'only the new time of the key is left');
   checkState(machine);
 });
 
@@ -347,6 +348,25 @@ test('a batch whose call has broken off ends with the runs that were made, and i
 
   assert.deepEqual([before, after === null, rowOf()], [null, false, undefined]);
   checkState(machine);
+});
+
+test('a batch stays while a run of it is open and for a week after, whenever a leader says that its time has come', () => {
+  const { machine } = setup();
+  const result = machine.submit({ type: 'run-jobs', name: 'job', runs: [{}], isLast: false });
+  assert.ok(result.type === 'runs' && result.runs[0]?.type === 'run');
+  const isWholeAfter = (passedMs: number) => {
+    machine.nowMs += passedMs;
+    machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: [result.batch] });
+    checkState(machine);
+    return machine.state.get<BatchRow>(keys.batch(result.batch))?.isWhole ?? 'gone';
+  };
+
+  const open = [60 * MINUTE_MS - 1, 1, 8 * DAY_MS].map(isWholeAfter);
+  machine.submit({ type: 'stop-run', run: result.runs[0].run.id });
+  const ended = [7 * DAY_MS - 1, 1, 1].map(isWholeAfter);
+
+  assert.deepEqual(open, [false, true, true]);
+  assert.deepEqual(ended, [true, 'gone', 'gone']);
 });
 
 test('with its job all delayed runs go, some with each entry', () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { statusRow } from '../../src/scheduler/state/applying.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import type { EarlierResults } from '../../src/scheduler/state/job-results.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import { checkState, rowsOf } from './invariants.ts';
@@ -16,10 +17,11 @@ const EARLIER: EarlierResults = {
 };
 
 /** A job with so many runs that have ended, every third with a failure. */
-function withRuns(runs: number) {
+function withRuns(runs: number, keepRuns = 1_000) {
   const machine = new Machine();
+  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const node = machine.node('n1');
-  const uid = machine.put({ schedule: '0 * * * * *', keepRuns: 1_000 });
+  const uid = machine.put({ schedule: '0 * * * * *', keepRuns });
   for (let run = 0; run < runs; run += 1) {
     machine.nowMs += MINUTE_MS;
     machine.fire(uid, [node]);
@@ -79,6 +81,21 @@ test('the ended runs of a job are deleted with its counters; open runs and outco
   checkState(machine);
   machine.finish(`${uid}-${open}-0-1`, 'succeeded');
   assert.equal(statusRow(machine.state, uid).successCount, 1);
+  checkState(machine);
+});
+
+test('runs that are deleted again before they are all gone leave none behind, nor any of the older failures', () => {
+  const { machine, uid } = withRuns(300, 250);
+  machine.submit({ type: 'forget-runs', name: 'job' });
+  assert.ok(machine.state.has(keys.failed(uid, 0)), 'the older failures are still to go');
+
+  machine.submit({ type: 'forget-runs', name: 'job' });
+  while (machine.state.has(keys.purge(uid))) machine.apply({ type: 'purge', nowMs: machine.nowMs, uid });
+
+  assert.deepEqual(
+    rowsOf(machine, uid).filter((key) => /^(?:run|finished|failed)\//.test(key)),
+    [],
+  );
   checkState(machine);
 });
 

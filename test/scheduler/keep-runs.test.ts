@@ -54,6 +54,18 @@ test('successes push no failure out: as many failed runs are kept beside the new
   assert.deepEqual(kept(), [11, 10, 6, 3]);
 });
 
+test('after keep_runs is lowered each run that ends drops three old ones, and three of the failures beside them', () => {
+  const { machine, kept, go } = runAll({ keepRuns: 6 }, '------++++++');
+  machine.put({ schedule: '0 * * * * *', keepRuns: 1 });
+
+  go('+');
+  const first = kept();
+  go('+');
+
+  assert.deepEqual(first, [13, 12, 11, 10, 6, 5, 4]);
+  assert.deepEqual(kept(), [14, 13, 6]);
+});
+
 test('a list of kept runs goes on below any number, whichever runs have gone meanwhile', () => {
   const { kept, go } = runAll({ keepRuns: 2 }, '-+-+++');
 

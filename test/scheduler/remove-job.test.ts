@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { StateEvent } from '../../src/scheduler/state/event.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { LOOKED_AT_MAX } from '../../src/scheduler/state/large-run.ts';
 import { checkState, rowsOf } from './invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS, SECOND_MS } from './machine.ts';
 
@@ -118,4 +120,27 @@ test('dropping a run costs what it has, not its targets times its highest attemp
 
   assert.deepEqual(rowsOf(machine, uid), []);
   assert.ok(reads < 1_000, `${reads} reads for 150 executions`);
+});
+
+test('a run with too many attempts for one entry loses the newest first, and the others stay whole until they go', () => {
+  const machine = new Machine();
+  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
+  const node = machine.node('n1');
+  const uid = machine.put({ retries: LOOKED_AT_MAX });
+  machine.submit({ type: 'run-job', name: 'job' });
+  const run = machine.openRuns(uid)[0]?.id ?? '';
+  for (let attempt = 1; attempt <= LOOKED_AT_MAX; attempt += 1) {
+    machine.finish(`${run}-0-${attempt}`, 'failed');
+    machine.nowMs += MINUTE_MS;
+    machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: 0, targets: [node] }] });
+  }
+  const first = machine.execution(run, 0, 1);
+
+  machine.submit({ type: 'delete-job', name: 'job' });
+  const left = [...machine.rows().values()].filter(({ type }) => type === 'execution');
+  purgeAll(machine, uid);
+
+  assert.deepEqual(left, [{ ...first, attempts: 1 }]);
+  assert.deepEqual(rowsOf(machine, uid), []);
+  checkState(machine);
 });

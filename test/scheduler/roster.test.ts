@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RUN_TARGETS_MAX } from '../../src/jobs/placement.ts';
 import { DEFAULT_LIMITS } from '../../src/raft/state.ts';
+import { lackFor } from '../../src/scheduler/leader/lack.ts';
 import { Roster } from '../../src/scheduler/leader/roster.ts';
 import { encodeCommand } from '../../src/scheduler/state/command.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
@@ -50,6 +51,37 @@ test('a job that finds no free node is told how many match, and how many of thes
   const lack = roster.lackFor(makeJob({ tags: { server: 'false' } }));
 
   assert.deepEqual(lack, { matching: 2, full: 1, drained: 1 });
+});
+
+test('a command says of the nodes that a job lacks only as much as all servers understand', () => {
+  const lacks = [3, 4, 6, 7].map((level) => {
+    const machine = new Machine();
+    machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
+    machine.node('n1');
+    machine.roster.register({ ...(machine.roster.row('n1') as NodeRow), executors: ['http'] });
+
+    return lackFor(machine.state, machine.roster, makeJob());
+  });
+
+  const lack = { matching: 1, full: 0, drained: 0 };
+  assert.deepEqual(lacks, [{}, { lack }, { lack }, { lack: { ...lack, incapable: 1 } }]);
+});
+
+test('it is news when a node begins or ceases to take work or to be awaited, but not of one that is drained or unknown', () => {
+  const roster = new Roster();
+  const [working, drained] = rowsOf('n1', 'n2') as [NodeRow, NodeRow];
+  roster.takeIn([working, { ...drained, isDrained: true }]);
+
+  const news = ['n1', 'n2', 'unknown'].map((node) => [
+    roster.setLive(node, false, { isAwaited: true }),
+    roster.setLive(node, false),
+    roster.setLive(node, true),
+    roster.setLive(node, true),
+    roster.setLive(node, false),
+    roster.setLive(node, false, { isFull: true }),
+  ]);
+
+  assert.deepEqual(news, [[false, true, true, false, true, false], Array(6).fill(false), Array(6).fill(false)]);
 });
 
 test('the largest run fits an entry of the log, and a larger one is refused', () => {

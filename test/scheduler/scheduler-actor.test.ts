@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { COMMAND_ITEMS_MAX } from '../../src/scheduler/state/command.ts';
+import { COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX } from '../../src/scheduler/state/command.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import { MINUTE_MS, makeJob, NOON_MS, SECOND_MS } from './machine.ts';
@@ -74,6 +74,21 @@ test('jobs that are due together share commands', () => {
     1_200,
   );
   assert.ok(sizes.length <= 1 + 1_200 / COMMAND_ITEMS_MAX, `${sizes}`);
+});
+
+test('jobs on many nodes that are due together fill each command with as many targets as it may have', () => {
+  const server = setup(200);
+  const nodes = Array.from({ length: 20 }, (_, number) => `n${number + 1}`);
+  for (const node of nodes.slice(1)) server.hello(node, { slots: 200 });
+  for (let number = 0; number <= (2 * COMMAND_TARGETS_MAX) / nodes.length; number += 1)
+    put(server, { name: `job-${number}`, schedule: '10 * * * * *', targets: 'all' });
+
+  server.advance(10 * SECOND_MS, nodes);
+
+  assert.deepEqual(
+    server.commands('fire').map(({ items }) => items.flatMap(({ targets }) => targets).length),
+    [COMMAND_TARGETS_MAX, COMMAND_TARGETS_MAX, nodes.length],
+  );
 });
 
 test('a job has one fire on its way at most; a refused one is planned anew', () => {

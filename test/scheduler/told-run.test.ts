@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import { toldRun } from '../../src/scheduler/state/told-run.ts';
+import { endOfRun, toldRun } from '../../src/scheduler/state/told-run.ts';
 import { Machine, MINUTE_MS } from './machine.ts';
 
 test('the message of a failed run tells of the node that failed for good, not of a failure that a retry has mended', () => {
@@ -34,4 +34,22 @@ test('the message of a failed run tells of the node that failed for good, not of
     const { state, node, exitCode, attempts } = toldRun(machine.state, row);
     assert.deepEqual([state, node, exitCode, attempts], ['partially-failed', `n${bad + 1}`, 5, 2]);
   }
+});
+
+test('a run on several nodes has ended when the last of them says, in whatever order and however late that is heard', () => {
+  const machine = new Machine();
+  const targets = ['n1', 'n2', 'n3'].map((node) => machine.node(node));
+  const uid = machine.put({ schedule: '0 * * * * *' });
+  machine.nowMs += MINUTE_MS;
+  machine.fire(uid, targets);
+  const beganMs = machine.nowMs;
+  const run = `${uid}-s${beganMs}`;
+  machine.nowMs += 60 * MINUTE_MS;
+
+  for (const [ordinal, minutes] of [2, 7, 4].entries())
+    machine.finish(`${run}-${ordinal}-1`, 'succeeded', { finishedAtMs: beganMs + minutes * MINUTE_MS });
+
+  const row = machine.run(run);
+  assert.ok(row !== undefined);
+  assert.equal(endOfRun(machine.state, row), beganMs + 7 * MINUTE_MS);
 });

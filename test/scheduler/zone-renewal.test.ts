@@ -149,6 +149,22 @@ test('many jobs are planned anew page by page, each once', () => {
   for (const uid of uids) assert.deepEqual([nextOf(server, uid), server.machine.job(uid).generation], ['17:00', 2]);
 });
 
+test('new zone data by which no job has moved are noted at once, and the log says so', () => {
+  const { server, lines, data } = setup();
+  put(server, { schedule: DAILY, timezone: ZONE });
+  data.version = '2026b';
+  server.role({ role: 'follower' });
+
+  server.lead();
+  server.advance(100, ['n1']);
+
+  assert.equal(server.machine.state.meta.zoneVersion, '2026b');
+  assert.deepEqual(
+    lines.filter((line) => line.startsWith('zone data')),
+    ['zone data 2026b in place of 2026a: no job has moved'],
+  );
+});
+
 test('a server that leads no longer plans nothing anew, at whatever point it lost its lead', () => {
   const { server, data } = setup();
   put(server, { schedule: DAILY, timezone: ZONE });
