@@ -76,14 +76,22 @@ export function fits(end: End, state: RunState): boolean {
   return end === 'ended' ? hasFailed || state === 'succeeded' : end === 'failed' ? hasFailed : state === end;
 }
 
-/** The parents that a nominal time still needs, which counts their ends from `sinceMs` on. `arrived`: the newest end of each that fits. */
+/**
+ * The parents that a nominal time still needs, which counts their ends from `sinceMs` on. `arrived`: the newest end of each that fitted
+ * when it came; the job may need another one by now.
+ */
 export function missingParents(
   job: Starting,
-  arrived: readonly { readonly job: string; readonly atMs: number }[],
+  arrived: readonly { readonly job: string; readonly state: RunState; readonly atMs: number }[],
   sinceMs: number,
 ): readonly string[] {
-  const { parents, isOneEnough } = startsBy(job);
-  const missing = parents.filter((parent) => !arrived.some((end) => end.job === parent && end.atMs >= sinceMs));
+  const { parents, ends, isOneEnough } = startsBy(job);
+  const missing = parents.filter(
+    (parent, place) =>
+      !arrived.some(
+        ({ job: name, state, atMs }) => name === parent && atMs >= sinceMs && fits(ends[place] as End, state),
+      ),
+  );
   return isOneEnough && missing.length < parents.length ? [] : missing;
 }
 

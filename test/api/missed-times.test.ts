@@ -152,4 +152,7 @@ test("the newest time lacks the parents that have not succeeded since its day be
   succeed('check');
 
   assert.deepEqual([await lackingUntil(3), await lackingUntil(4)], [[], ['load']]);
+  machine.put({ ...job, after: ['load', 'check failed'] });
+
+  assert.deepEqual(await lackingUntil(3), ['check']);
 });
