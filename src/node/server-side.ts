@@ -186,7 +186,8 @@ export class ServerSide {
       stateCheck(reader),
       sessionCheck(reader, self, config.slots),
       roomCheck(reader, room.shortage),
-      serversCheck(reader, leader, hearing),
+      // Without a leader its check names the servers that are not heard.
+      ...(leader === null ? [] : [serversCheck(reader, hearing)]),
       ...(platform.checks?.() ?? []),
     ];
   }

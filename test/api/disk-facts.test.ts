@@ -37,9 +37,9 @@ test('without a leader the check says what an operator can do about it', () => {
 test('a server that has a leader warns of those that it does not hear, and says when none may follow them', () => {
   const reader = new DiskReader(() => ({ get: () => undefined }) as unknown as Storage);
   const voters = ['a', 'b', 'c', 'd', 'e'];
-  const warnings = (heard: Hearing['heard'], leader: string | null = 'a') => {
+  const warnings = (heard: Hearing['heard']) => {
     const hearing = { voters, heard, standing: null };
-    return warningsOf([leaderCheck(reader, leader, hearing), serversCheck(reader, leader, hearing)]);
+    return warningsOf([leaderCheck(reader, 'a', hearing), serversCheck(reader, hearing)]);
   };
 
   assert.deepEqual(warnings(new Set('abcde')), []);
@@ -47,7 +47,7 @@ test('a server that has a leader warns of those that it does not hear, and says 
   assert.deepEqual(warnings(new Set('ace')), [
     'servers: nothing is heard of b, d; if one more server fails, no job fires',
   ]);
-  assert.deepEqual([warnings(new Set('a'), null), warnings('nats:4222')], [[], []]);
+  assert.deepEqual(warnings('nats:4222'), []);
 });
 
 test('a server without a state is not ready, and one that takes a backup is, and says that nothing runs', () => {

@@ -25,9 +25,9 @@ export function leaderCheck(reader: DiskReader, leader: string | null, hearing: 
 }
 
 /** A cluster that has a leader works on without some servers, and so hides that they are gone. */
-export function serversCheck(reader: DiskReader, leader: string | null, { voters, heard }: Hearing): Check {
-  // Without a leader, or without NATS, another check names the cause.
-  const silent = leader === null || typeof heard === 'string' ? [] : voters.filter((voter) => !heard.has(voter));
+export function serversCheck(reader: DiskReader, { voters, heard }: Hearing): Check {
+  // Without NATS another check names the cause.
+  const silent = typeof heard === 'string' ? [] : voters.filter((voter) => !heard.has(voter));
   const risk = voters.length - silent.length > majorityOf(voters) ? '' : '; if one more server fails, no job fires';
   const detail = silent.length === 0 ? '' : `nothing is heard of ${namesOf(reader, silent)}${risk}`;
   return { name: 'servers', isOk: true, detail };

@@ -10,7 +10,7 @@ const UNHEALTHY = 1;
 export function healthCommand(): Command {
   const health = clientGroup('health', 'ask a node whether it can work').addHelpText(
     'after',
-    '\nWarnings, such as of a server that is not heard, go to stderr. Exit code: 0 healthy, 1 unhealthy, 125 no answer.',
+    '\nWarnings, such as of a server that is not heard, go to stderr, or with --json into the answer.\nExit code: 0 healthy, 1 unhealthy, 125 no answer.',
   );
   return acts(health, async ({ client, isJson, print, warn }) => {
     // Without --json what probes see is enough: it needs no token, and an agent has it too.
