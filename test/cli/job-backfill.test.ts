@@ -71,6 +71,9 @@ test('backfill --all --missing makes up for all jobs, each with one outcome, and
   assert.deepEqual(times(), ['12:04', '12:06', '12:04', '12:06']);
   assert.match(error, /1 of these jobs are paused now, and left out/);
   assert.match(dry.error, /6 times of 3 jobs/);
+  assert.match(dry.out, /^held .*; left out while it is paused$/m);
+  const json = await cli(['job', 'backfill', '--all', '--missing', '--json']);
+  assert.match(json.out, /^{"job":"held","succeeded":0,"failed":0,"left":2}$/m);
   assert.match(dry.out, /\na {5}2 {6}/);
 });
 
@@ -109,9 +112,9 @@ test('backfill --all leaves out a job that lacks the end of a parent, and one th
   assert.deepEqual(times(), []);
   await cli(['job', 'backfill', 'a', '--missing']);
 
-  assert.match(dry.out, /missed: window-passed; needs load and check first\n/);
-  assert.deepEqual([all.code, JSON.parse(all.out)], [1, { job: 'a', succeeded: 0, failed: 0, left: 2 }]);
-  assert.match(all.error, /job a is left out, since load and check have not ended as it needs \(after\)/);
+  assert.match(dry.out, /missed: window-passed; left out unless load and check will have ended as it needs\n/);
+  assert.deepEqual([all.code, JSON.parse(all.out)], [0, { job: 'a', succeeded: 0, failed: 0, left: 2 }]);
+  assert.match(all.error, /job a is left out, since load and check have not ended as the job needs \(after\)/);
   assert.deepEqual(times(), ['12:04', '12:06']);
 });
 

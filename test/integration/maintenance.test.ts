@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { startDevNode, until } from '../helpers/dev-node.ts';
@@ -39,8 +39,11 @@ test('a backfill of all jobs runs the times of a job only when the parent that t
   const put = (name: string, ...flags: string[]) =>
     node.cli('job', 'put', '--name', name, '--command', 'true', ...flags);
   await put('load', '--schedule', '@manually');
-  await put('invoices', '--schedule', '* * * * * *', '--after', 'load', '--start-within', '1s', '--targets', '1');
+  const invoices = ['--schedule', '* * * * * *', '--after', 'load', '--targets', '1'];
+  await put('invoices', ...invoices, '--start-within', '1s');
   await until('a time is missed', async () => (await node.call('GET', '/v1/missed')).items[0]);
+  // So short a time would bound the runs of the backfill too.
+  await put('invoices', ...invoices, '--start-within', '1h');
   const to = new Date().toISOString();
   const fill = () => node.cli('job', 'backfill', '--all', '--missing', '--to', to);
 
@@ -48,8 +51,33 @@ test('a backfill of all jobs runs the times of a job only when the parent that t
   await node.cli('job', 'run', 'load');
   const late = await fill();
 
-  assert.deepEqual([early.code, early.out], [1, '']);
-  assert.match(early.error, /job invoices is left out, since load has not ended as it needs/);
+  assert.deepEqual([early.code, early.out], [0, '']);
+  assert.match(early.error, /job invoices is left out, since load has not ended as the job needs/);
   assert.equal(late.code, 0, late.error);
   assert.match(late.out, /^invoices {2}\d+ succeeded\n$/);
+});
+
+test('a backfill of all jobs waits for the chain that it starts, and then fills the job that waits for its end', async () => {
+  const node = await startDevNode();
+  const trace = join(node.directory, 'trace');
+  const put = async (name: string, fields: object) => {
+    const body = { name, command: `sleep 0.3; echo ${name} >> '${trace}'`, ...fields };
+    assert.equal((await node.call('POST', '/v1/jobs', { body })).status, 201);
+  };
+  const soon = () => `@at ${new Date(Date.now() + 5_000).toISOString().replace(/\.\d+/, '')}`;
+  await node.cli('job', 'pause', '--all');
+  await put('extract', { schedule: soon() });
+  await put('clean', { parent_job: 'extract' });
+  await put('load', { after: ['clean'] });
+  await put('invoices', { schedule: soon(), after: ['load'] });
+  await until(
+    'the pause has skipped both times',
+    async () => (await node.call('GET', '/v1/missed?also=paused')).items[1],
+  );
+  await node.cli('job', 'resume', '--all');
+
+  const { code, out, error } = await node.cli('job', 'backfill', '--all', '--missing', '--paused');
+
+  assert.deepEqual([code, out], [0, 'extract  1 succeeded\ninvoices  1 succeeded\n'], error);
+  assert.equal(readFileSync(trace, 'utf8'), 'extract\nclean\nload\ninvoices\n');
 });

@@ -137,7 +137,7 @@ export const MISSED_LINE = object(
     parents: listOf(text(), 'that job, or those that `after` names'),
     lacking_parents: listOf(
       text(),
-      'those of `after` that have not ended as the job needs since the day of `last` began',
+      'those of `after` that have not ended as the job needs on the day of its newest time that did not begin, or later',
     ),
     paused: orNull(as(PAUSE, 'the pause that holds the job back now')),
     count: whole('how many times there are'),

@@ -4,7 +4,8 @@ import { counted } from '../../base/counted.ts';
 import { CodedError } from '../../base/errors.ts';
 import { isOfOneRequest } from '../../client/client.ts';
 import { CLIENT_FAILED, JOB_FAILED } from '../exit-codes.ts';
-import { fillTimes, leftText, mustNotBeTooMany, recordedTimes, wishFor } from './backfill-runs.ts';
+import { lackText, stillLacking, wavesOf } from './backfill-parents.ts';
+import { fillTimes, leftText, mustNotBeTooMany, recordedTimes } from './backfill-runs.ts';
 import type { Session } from './client-command.ts';
 import { type MissedFlags, missedLines, othersText, whyText } from './missed-lines.ts';
 import { table, when } from './output.ts';
@@ -28,11 +29,16 @@ export async function fillAll(session: Session, flags: Flags, parallel: number):
   if (!isJson) note(`${what}${others === '' ? '' : `; ${others}`}`);
   if (flags.dryRun === true) {
     if (isJson)
-      for (const { job, count, first, last } of lines) print(`${JSON.stringify({ job, count, first, last })}\n`);
+      for (const { job, count, first, last, paused, lacking_parents } of lines)
+        print(`${JSON.stringify({ job, count, first, last, paused, lacking_parents })}\n`);
     else if (count > 0) print(plannedText(lines));
     return 0;
   }
+  const leaveOut = ({ job, count: left }: MissedLine): void => {
+    if (isJson) print(`${JSON.stringify({ job, succeeded: 0, failed: 0, left })}\n`);
+  };
   const held = lines.filter(({ paused }) => paused !== null);
+  held.forEach(leaveOut);
   if (held.length > 0) {
     const advice =
       'end the pause first (carillon job resume), then repeat the command; a job that is named runs all the same';
@@ -44,8 +50,7 @@ export async function fillAll(session: Session, flags: Flags, parallel: number):
     try {
       const lacking = await stillLacking(session, line, flags);
       if (lacking.length > 0) {
-        exitCode ||= JOB_FAILED;
-        if (isJson) print(`${JSON.stringify({ job: name, succeeded: 0, failed: 0, left: line.count })}\n`);
+        leaveOut(line);
         return note(lackText(name, lacking));
       }
       const times = await recordedTimes(session, line, flags);
@@ -67,7 +72,7 @@ export async function fillAll(session: Session, flags: Flags, parallel: number):
       exitCode = CLIENT_FAILED;
     }
   };
-  for (const wave of parentsBeforeChildren(lines.filter((line) => !held.includes(line)))) {
+  for (const wave of wavesOf(lines.filter((line) => !held.includes(line)))) {
     const next = wave.values();
     const lane = async (): Promise<void> => {
       for (const line of next) await fillJob(line);
@@ -77,38 +82,18 @@ export async function fillAll(session: Session, flags: Flags, parallel: number):
   return exitCode;
 }
 
-/** A parent starts its children, or lets their times run: afterwards some of them have nothing to make up for. */
-function* parentsBeforeChildren(lines: readonly MissedLine[]): Generator<readonly MissedLine[]> {
-  for (let left = lines; left.length > 0; ) {
-    const names = new Set(left.map(({ job }) => job));
-    const later = new Set(left.filter(({ parents }) => parents.some((parent) => names.has(parent))));
-    // Jobs that were changed between two pages of the list may seem to form a ring.
-    if (later.size === left.length) later.clear();
-    yield left.filter((line) => !later.has(line));
-    left = [...later];
-  }
-}
-
-/** A backfill waits for no parent, so it would do what `after` keeps the job from. Parents may have been filled since the list was read. */
-async function stillLacking(session: Session, line: MissedLine, flags: Flags): Promise<readonly string[]> {
-  if (line.lacking_parents.length === 0) return [];
-  const [now] = await missedLines(session, wishFor(line, flags), { limit: '1' });
-  return now?.lacking_parents ?? [];
-}
-
-function lackText(name: string, parents: readonly string[]): string {
-  const lack = `${parents.join(' and ')} ${parents.length === 1 ? 'has' : 'have'} not ended as it needs (after)`;
-  return `job ${name} is left out, since ${lack}: repeat the command then; a job that is named runs all the same`;
-}
-
 function plannedText(lines: readonly MissedLine[]): string {
   const nowMs = Date.now();
-  const rows = lines.map(({ job, count, first, last, stretches, lacking_parents: lacking }) => [
+  const rows = lines.map(({ job, count, first, last, stretches, paused, lacking_parents: lacking }) => [
     job,
     String(count),
     when(first, nowMs),
     last === first ? '-' : when(last, nowMs),
-    `${[...new Set(stretches.map(whyText))].join(', ')}${lacking.length === 0 ? '' : `; needs ${lacking.join(' and ')} first`}`,
+    [
+      [...new Set(stretches.map(whyText))].join(', '),
+      ...(paused === null ? [] : ['left out while it is paused']),
+      ...(lacking.length === 0 ? [] : [`left out unless ${lacking.join(' and ')} will have ended as it needs`]),
+    ].join('; '),
   ]);
   return table(['JOB', 'TIMES', 'FIRST', 'LAST', 'WHY'], rows, '');
 }

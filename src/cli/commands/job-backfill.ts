@@ -65,8 +65,8 @@ Without --missing each time that the schedule of today names is run, those that 
 With --all and --label parents come first, and a job is left out while it is paused or lacks the end of a parent (after).
 
 Each run finds its time in CARILLON_SCHEDULED_AT, and waits behind all other work. After Ctrl-C, or a pause of the job, no further ones
-begin. Exit code: 1 if a run failed, or was dropped (keep_runs) before its end was read, or if times are left after a pause or for lack of a
-parent. At most ${TIMES_MAX} times are filled at once.`;
+begin. Exit code: 1 if a run failed, or was dropped (keep_runs) before its end was read, or if a pause has cut the backfill short.
+At most ${TIMES_MAX} times are filled at once.`;
 
 async function fill(session: Session, name: string | undefined, flags: BackfillFlags): Promise<number> {
   const { label, all, missing, from, to } = flags;

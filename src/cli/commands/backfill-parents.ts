@@ -1,0 +1,77 @@
+/** The run of a backfill waits for no parent. So a backfill of many jobs sees to it that none runs before what it follows. */
+import type { MissedLine } from '../../api/rows/job-answers.ts';
+import { CodedError } from '../../base/errors.ts';
+import { isOfOneRequest, parseItems, parseReply } from '../../client/client.ts';
+import { lookUntilEnded } from '../../client/run-end.ts';
+import { parentsIn } from '../../jobs/parents-first.ts';
+import { wishFor } from './backfill-runs.ts';
+import { type Session, textOf } from './client-command.ts';
+import { type MissedFlags, missedLines } from './missed-lines.ts';
+
+type Asking = Pick<Session, 'ask' | 'note'>;
+
+/**
+ * Jobs that may be filled side by side. A parent starts its children, and afterwards some of them have nothing to make up for. Jobs that
+ * lack a parent come last: any of the others may start it.
+ */
+export function wavesOf(lines: readonly MissedLine[]): readonly (readonly MissedLine[])[] {
+  const lacking = lines.filter((line) => line.lacking_parents.length > 0);
+  const others = lines.filter((line) => line.lacking_parents.length === 0);
+  return [...parentsBeforeChildren(others), ...parentsBeforeChildren(lacking)];
+}
+
+function* parentsBeforeChildren(lines: readonly MissedLine[]): Generator<readonly MissedLine[]> {
+  for (let left = lines; left.length > 0; ) {
+    const names = new Set(left.map(({ job }) => job));
+    const later = new Set(left.filter(({ parents }) => parents.some((parent) => names.has(parent))));
+    // Jobs that were changed between two pages of the list may seem to form a ring.
+    if (later.size === left.length) later.clear();
+    yield left.filter((line) => !later.has(line));
+    left = [...later];
+  }
+}
+
+/** The parents that a job lacks once the chains above it have come to their end. */
+export async function stillLacking(session: Asking, line: MissedLine, flags: MissedFlags): Promise<readonly string[]> {
+  if (line.lacking_parents.length === 0) return [];
+  await untilChainsEnded(session, line.lacking_parents, new Set());
+  const [now] = await missedLines(session, wishFor(line, flags), { limit: '1', consistent: 'true' });
+  return now?.lacking_parents ?? [];
+}
+
+/** From the top down, since each end starts the next run. */
+async function untilChainsEnded(session: Asking, names: readonly string[], seen: Set<string>): Promise<void> {
+  for (const name of names) {
+    if (seen.has(name)) continue;
+    seen.add(name);
+    try {
+      await untilChainsEnded(session, parentsIn(parseReply(await session.ask({ operation: 'get', name }))), seen);
+      await untilChildEnded(session, name);
+    } catch (error) {
+      // The job or its run is gone, or the token may not see it.
+      if (!(error instanceof CodedError && isOfOneRequest(error))) throw error;
+    }
+  }
+}
+
+/** Of a job, the newest. */
+const RUNS_MAX = 100;
+/** A run that has found no place within this time may wait for days. */
+const PENDING_MS_MAX = 30_000;
+
+/** Waits for the newest open run of a job that a parent has started. */
+async function untilChildEnded(session: Asking, name: string): Promise<void> {
+  const query = { _end: String(RUNS_MAX), consistent: 'true' };
+  const runs = parseItems(await session.ask({ operation: 'runs', name, query }));
+  const open = runs.find(({ cause, state }) => cause === 'parent' && (state === 'pending' || state === 'running'));
+  if (open === undefined) return;
+  const id = textOf(open['id']);
+  session.note(`waits for run ${id} of job ${name}, which a parent has started`);
+  while ((await lookUntilEnded(session, id, PENDING_MS_MAX)).run.state === 'running');
+}
+
+export function lackText(name: string, parents: readonly string[]): string {
+  const [have, once] = parents.length === 1 ? ['has', 'once it has'] : ['have', 'once they have'];
+  const lack = `${parents.join(' and ')} ${have} not ended as the job needs (after)`;
+  return `job ${name} is left out, since ${lack}: repeat the command ${once}; a job that is named runs all the same`;
+}
