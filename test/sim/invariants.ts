@@ -290,7 +290,9 @@ export class Invariants {
   #count(state: State, command: Command, events: readonly StateEvent[]): void {
     if (state.meta.restoring !== undefined) return;
     const answered = events.find((event) => event.type === 'answered');
-    const isNew = answered?.isStale === false && this.#keptEffect(state, answered.scope) === undefined;
+    // A copy of a refused call is refused too, though its job may be there by now.
+    const isDone = answered?.isStale === false && answered.result.type !== 'refused';
+    const isNew = isDone && this.#keptEffect(state, answered.scope) === undefined;
     this.#counters.applied(state, command, events, isNew);
   }
 
