@@ -255,7 +255,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
       // Its rows may hold a part of an entry.
       if (system.isHalted) return;
       // The others went on committing while this server closed its doors.
-      const error = await new Promise<Error | null>((resolve) => state.flush(resolve));
+      const error = await new Promise<Error | null>((resolve) => state.flushLast(resolve));
       // Else the next start checks all rows.
       if (error === null) await noteCleanStop(disk, storageName, state.storage);
     },

@@ -99,6 +99,26 @@ test('rows that have changed are summed up while a flush is encoded', () => {
   assert.equal(new State(database.open()).rowHash(), now);
 });
 
+test('the last flush begins when the one under way has ended, and not at all if that one fails', () => {
+  for (const isFailing of [false, true]) {
+    const { clock, database, state } = setup({ writeDelayMs: () => 10 });
+    state.put(key(1), row('a'));
+    state.beginFlush(() => {});
+    state.put(key(2), row('b'));
+    const ends: (Error | null)[] = [];
+
+    state.flushLast((error) => ends.push(error));
+    assert.equal(database.batchCount, 1);
+    if (isFailing) database.fail('the disk is gone');
+    clock.advance(20);
+
+    assert.deepEqual(
+      [ends.map((error) => error !== null), database.batchCount, database.size],
+      isFailing ? [[true], 1, 0] : [[false], 2, 4],
+    );
+  }
+});
+
 test('a crash during a flush keeps all of it or nothing, with its index and its hash', () => {
   for (const random of [() => 0, () => 0.99]) {
     const { clock, database, state } = setup({ writeDelayMs: () => 10 });

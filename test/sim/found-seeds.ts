@@ -261,4 +261,22 @@ export const FOUND_SEEDS: readonly FoundSeed[] = [
     what: 'a run of a backfill that had stood in line was missed after a time, like a scheduled one',
     commit: '62283db3',
   },
+  {
+    seed: 37_501,
+    events: 8_000,
+    what: 'a server that stopped wrote its meta row behind a flush that failed, and a crash kept only the meta row',
+    commit: 'e59dd4f4',
+  },
+  {
+    seed: 37_680,
+    events: 8_000,
+    what: 'this harness counted the copy of a refused call as done',
+    commit: 'e59dd4f4',
+  },
+  {
+    seed: 37_899,
+    events: 8_000,
+    what: 'a server that stopped wrote its meta row beside a flush that hung, and a crash kept only the meta row',
+    commit: 'e59dd4f4',
+  },
 ];

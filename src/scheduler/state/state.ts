@@ -65,6 +65,10 @@ export class State {
   /** The same of flushes that are under way, and of those that have ended while a scan was reading. */
   #flushed: (readonly Cell[])[] = [];
   #flushing = 0;
+  /** Of the first flush that has failed. */
+  #failure: Error | null = null;
+  /** Waits for the end of all flushes. */
+  #last: (() => void) | null = null;
   /** Not all encoded yet. */
   #encoding: Flush | null = null;
   /** Sum over all rows of a hash per row, modulo 2^32: equal rows, equal sum, in whatever order they came. */
@@ -164,6 +168,17 @@ export class State {
     this.encode();
   }
 
+  /**
+   * `flush` at a stop, when another one may be under way. Its meta row counts the rows of that one too, so it begins after it, and not at
+   * all where one has failed.
+   */
+  flushLast(done: (error: Error | null) => void): void {
+    this.encode();
+    if (this.#flushing > 0) this.#last = () => this.flushLast(done);
+    else if (this.#failure === null) this.flush(done);
+    else done(this.#failure);
+  }
+
   /** `flush` of all that has changed until now, which begins to write once `encode` has gone through it. */
   beginFlush(done: (error: Error | null) => void): void {
     this.encode();
@@ -207,11 +222,15 @@ export class State {
     batch.push({ type: 'put', key: HASH_KEY, value: Buffer.from(String(this.#rowHash)) });
     storage.write(batch, (error) => {
       this.#flushing -= 1;
+      this.#failure ??= error;
       if (error === null && storage === this.#storage) {
         for (const cell of cells) cell.writing -= 1;
         this.#tidy();
       }
       done(error);
+      const last = this.#last;
+      this.#last = null;
+      last?.();
     });
   }
 
