@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Call, Door } from '../../src/api/call.ts';
+import { ignoredWarnings } from '../../src/api/ignored-input.ts';
 import { API, perform } from '../../src/api/operations.ts';
 import type { OperationRow } from '../../src/api/rows/row.ts';
 import { FakeBackend, fakeContext, jobView, operationOf } from './fake-backend.ts';
@@ -121,4 +122,18 @@ test('a run with fields in the address, or with words of other queues, begins, a
     String(foreign.headers['Carillon-Warning']),
     /startAfter \(did you mean delay\?\), singletonKey \(did you mean key\?\)/,
   );
+});
+
+test('the members that a body may have are not said to be ignored', () => {
+  for (const operation of API) {
+    const schema = operation.body?.schema;
+    const known = Object.keys((schema?.items ?? schema)?.properties ?? {});
+    if (known.length === 0) continue;
+    const sent = Object.fromEntries(known.map((name) => [name, 17]));
+    const body = Buffer.from(JSON.stringify(schema?.type === 'array' ? [sent] : sent));
+
+    const warnings = ignoredWarnings('http', operation, { query: {}, body, name: '', id: '' });
+
+    assert.deepEqual(warnings, [], operation.name);
+  }
 });

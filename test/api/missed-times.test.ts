@@ -156,3 +156,14 @@ test("the newest time lacks the parents that have not succeeded since its day be
 
   assert.deepEqual(await lackingUntil(3), ['check']);
 });
+
+test('a run that was lost is found also by who looks back only a minute', async () => {
+  const { machine, uid, missed } = setup();
+  machine.nowMs += HOUR_MS;
+  machine.fire(uid, [machine.node('n1')]);
+  machine.finish(executionIdOf(`${uid}-s${machine.nowMs}`, 0, 1), 'lost');
+
+  const { times } = await missed({ fromMs: machine.nowMs - MINUTE_MS });
+
+  assert.deepEqual(times, ['13:00']);
+});

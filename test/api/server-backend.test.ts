@@ -197,8 +197,10 @@ test('starts are counted by what ran and by what the schedules name, and none wh
   const backend = backendOver(rows);
 
   const { counts } = await backend.starts({ fromMs: 0, stepMs: 5_000, steps: 7 }, 20_000);
+  const cutOff = await backend.starts({ fromMs: 1_000, stepMs: 5_000, steps: 2 }, 20_000);
 
   assert.deepEqual(counts, [0, 0, 3, 0, 4, 5 + 3, 5 + 5 + 1]);
+  assert.deepEqual(cutOff.counts, [0, 1], 'starts behind the last step are left out');
 });
 
 test('jobs are listed by several states at once, one of which is that their newest times were missed', async () => {

@@ -100,3 +100,9 @@ test('a mistake in a later one of several is told by its line in the file', () =
   const message = "a file is not JSON: line 3, column 12: Expected ',' or '}' after property value";
   assert.throws(() => parseJsonTexts('{"a": 1}\n\n{ "b": "c" "d": 1 }', 'a file'), { message });
 });
+
+test('a short text whose mistake has no known place is shown whole, and no place is guessed', () => {
+  assert.throws(() => parseJsonText('{"a": x}', 'a file'), {
+    message: /^a file is not JSON: Unexpected token 'x', "\{"a": x\}"/,
+  });
+});

@@ -39,3 +39,19 @@ test('a list of missed times that leaves out some says so, to programs on stderr
   assert.deepEqual(JSON.parse(json.error), { note: '100 of 120; --limit shows more' });
   assert.deepEqual([text.error, limited.error], ['5 of 120; --limit shows more\n', '']);
 });
+
+test('several missed times in a row are listed with the last of them, a single one without', async () => {
+  const { cli, backend } = await serve();
+  const times = missed(['12:05', '12:01']);
+  const stretches = times.stretches.map((one, place) =>
+    place === 0 ? { ...one, firstMs: one.lastMs - 60_000, count: 2 } : one,
+  );
+  backend.stored.set('a', jobView('a'));
+  backend.missedTimes.set('a', { ...times, stretches });
+
+  const { out } = await cli(['job', 'missed'], undefined, { TZ: 'Asia/Tokyo' });
+
+  const [, several, single] = out.split('\n').map((row) => row.split(/ {2,}/));
+  assert.match(`${several?.[1]} until ${several?.[2]}`, /21:04:00.* until .*21:05:00/);
+  assert.equal(single?.[2], '-');
+});

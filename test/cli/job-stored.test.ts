@@ -168,3 +168,14 @@ test('a piped job may be a copy: under another name, or from another cluster', a
 
   assert.deepEqual(calls, ['put a', 'put b', 'put a']);
 });
+
+test('a piped job is not stored where the job of its name cannot be read, since it might undo a change', async () => {
+  const { session, calls } = fakeCluster([job('a', { modified_index: 9 })]);
+  const ask: Session['ask'] = (call, ...rest) =>
+    call.operation === 'get' ? Promise.reject(new CodedError('no-leader', 'nobody leads')) : session.ask(call, ...rest);
+
+  const put = putJobs({ ...session, ask }, [job('a', { schedule: '@daily' })], { ...OPTIONS, isPiped: true });
+
+  await assert.rejects(put, { code: 'no-leader' });
+  assert.deepEqual(calls, []);
+});

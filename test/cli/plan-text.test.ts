@@ -39,3 +39,29 @@ test('a plan that removes jobs by their label names the new ones that do not hav
 
   assert.match(error, /without the label, so --prune will never remove them: other$/m);
 });
+
+test('a job without a name is a fault of its file', async () => {
+  const { cli, backend } = await serve();
+  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 8 } };
+  const job = { schedule: '@daily', command: 'date' };
+
+  const { code, error } = await cli(['plan', '-f', '-'], JSON.stringify([job, { ...job, name: '' }]));
+
+  assert.equal(code, 125);
+  assert.equal(error.match(/: the job has no name$/gm)?.length, 2, error);
+});
+
+test('a parent that is nowhere is told by the field that names it', async () => {
+  const { cli, backend } = await serve();
+  backend.level = 9;
+  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
+  const jobs = [
+    { name: 'a', command: 'date', parent_job: 'load' },
+    { name: 'b', command: 'date', after: ['check'] },
+  ];
+
+  const { error } = await cli(['plan', '-f', '-'], JSON.stringify(jobs));
+
+  assert.match(error, /job a: parent_job load: there is no such job/);
+  assert.match(error, /job b: after check: there is no such job/);
+});

@@ -373,3 +373,9 @@ test('servers that bring NATS along are named by host, and need the cluster key'
     assert.deepEqual(more, []);
   }
 });
+
+test('a tag that Datadog cannot read is refused also among good ones', () => {
+  const lines = refusal('dev', { flags: { 'dog-statsd-tags': ['env:prod', 'a|b'] } });
+
+  assert.match(lines.join(), /^dog-statsd-tags: .*a\|b.* is not allowed/);
+});

@@ -113,3 +113,21 @@ test('who follows a run is told once that it waits, or that its node is gone; si
     'run r1 goes on at a1, which is not heard any more: it is given up in about a minute',
   ]);
 });
+
+test('who follows a run is told of the gone node where it goes on, not of one where an attempt has ended', async (context) => {
+  context.mock.timers.enable({ apis: ['setTimeout'] });
+  const members = [1, 2].map((number) => ({ Name: `a${number}`, node: `n${number}`, is_alive: false }));
+  const executions = [
+    { node: 'n1', outcome: 'lost' },
+    { node: 'n2', outcome: null },
+  ];
+  const ask = async ({ operation }: ClientCall) => {
+    const body = operation === 'members' ? members : { id: 'r1', state: 'running', executions };
+    return { status: 200, header: () => undefined, text: JSON.stringify(body) };
+  };
+
+  const told = new Promise<string>((note) => noteSilence({ ask, where: '', note }, 'r1', 1));
+  context.mock.timers.tick(1);
+
+  assert.match(await told, /^run r1 goes on at a2, which is not heard any more/);
+});

@@ -237,6 +237,7 @@ test('names come from the program that does the work', () => {
     ['test -x /usr/bin/certbot && certbot -q renew', 'certbot-renew'],
     ['[ -d /x ] && FOO=1 nice -n 10 rsync -a /data web:/copy', 'rsync-data-copy'],
     ['flock -n /run/x.lock python3 /opt/Sync_Users.py', 'sync_users'],
+    ['/usr/bin/ruby /opt/report.rb', 'report'],
     ['"/opt/My App/run"', 'run'],
     ['if [ -x /opt/x ]; then /opt/x; fi', 'x'],
     ['test -x /usr/sbin/anacron || { cd / && run-parts --report /etc/cron.daily; }', 'run-parts-cron-daily'],
