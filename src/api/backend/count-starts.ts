@@ -151,7 +151,7 @@ function add(
     if (count > 0) continue;
     // Over the steps in which nothing is due, with one look.
     const nextMs = nextInstant(schedule, context, endMs);
-    if (nextMs === null) return;
+    if (nextMs === null || nextMs > untilMs) return;
     step = Math.floor((nextMs - fromMs) / stepMs) - 1;
   }
 }
