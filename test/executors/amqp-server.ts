@@ -5,6 +5,7 @@ export interface AmqpMessage {
   readonly exchange: string;
   readonly queue: string;
   readonly body: string;
+  readonly contentType: string;
 }
 
 /** By their names, since clients make queues as they like. */
@@ -88,7 +89,9 @@ class Connection {
 
   #take(channel: number, body: Buffer): void {
     const { exchange, queue } = this.#next;
-    if (this.#queues.has(queue)) this.#published.push({ exchange, queue, body: body.toString() });
+    // The first property, if the first flag says that it is there.
+    const contentType = this.#header.readUInt8(12) >= 0x80 ? textAt(this.#header, 14) : '';
+    if (this.#queues.has(queue)) this.#published.push({ exchange, queue, body: body.toString(), contentType });
     else {
       this.answer(channel, 60, 50, Buffer.from([1, 56]), shortText('NO_ROUTE'), shortText(exchange), shortText(queue));
       this.#frame(2, channel, this.#header);

@@ -61,3 +61,12 @@ test('no leader waits for a machine that has slept', () => {
   lease.heard(0, 1_100);
   assert.equal(lease.graceMs(1_200, 900), undefined, 'but the node is there');
 });
+
+test('a node that still speaks keeps its attempts when its lease runs out, and one that falls silent then does not', () => {
+  const lease = new NodeLease();
+  lease.heard(7_000, 0);
+
+  lease.heard(7_000, 6_500);
+
+  assert.deepEqual([lease.graceMs(7_500), lease.graceMs(9_000), lease.graceMs(9_001)], [undefined, undefined, 0]);
+});

@@ -40,7 +40,16 @@ test('the exchange that RabbitMQ lists as amq.default leads to the queue', async
   await clients.close();
 
   assert.equal(textOf(ending), 'published 5 bytes to queue a\n');
-  assert.deepEqual(published.at(-1), { exchange: '', queue: 'a', body: 'hello' });
+  assert.deepEqual(published.at(-1), { exchange: '', queue: 'a', body: 'hello', contentType: 'text/plain' });
+});
+
+test('a message has the content type that its job names', async () => {
+  const clients = newClients();
+
+  await run(clients, rabbitTask({ 'message.content_type': 'application/json', 'message.body': '{}' }));
+  await clients.close();
+
+  assert.equal(published.at(-1)?.contentType, 'application/json');
 });
 
 test('a message that the server has confirmed is a success, even if the server does not close the connection', async () => {

@@ -120,6 +120,22 @@ test('days move to the nearest business day on one side, those that meet are one
   }
 });
 
+test('the one day of a yearly schedule moves across a closed February, in both directions', () => {
+  const calendars = [readCalendar(['2026-02-01..2026-03-01'])];
+  const marchFirst = new Set([dayNumberOf(2026, 3)]);
+  const januaryLast = new Set([dayNumberOf(2026, 2) - 1]);
+
+  const back = movedDays((year, month) => bitsOf(marchFirst, year, month), calendars, -1);
+  const on = movedDays(
+    (year, month) => bitsOf(januaryLast, year, month),
+    [readCalendar(['2026-01-31..2026-02-28'])],
+    1,
+  );
+
+  assert.equal(back(2026, 1), bitsOf(januaryLast, 2026, 1));
+  assert.equal(on(2026, 3), bitsOf(marchFirst, 2026, 3));
+});
+
 function written(day: number): string {
   const { year, month, day: ofMonth } = dateOf(day);
   return [year, month, ofMonth].map((part) => String(part).padStart(2, '0')).join('-');

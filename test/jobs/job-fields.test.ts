@@ -31,6 +31,7 @@ const CASES: readonly (readonly [string, Json, unknown])[] = [
   ['start_within', '', undefined],
   ['start_within', 0, 0],
   ['start_within', { toString: false }, 'is an object'],
+  ['timeout', '2m30s', 150_000],
   ['grace', '1h', 3_600_000],
   ['grace', '61m', 'is out of range'],
   ['starts_at', '2026-12-24T18:00', Date.UTC(2026, 11, 24, 18)],
@@ -87,4 +88,12 @@ test('each default reads back as it is written', () => {
   for (const { json, kind, standard } of DOCUMENT_FIELDS) {
     if (standard !== null) assert.deepEqual(kind.read(kind.write(standard), json, []), standard, json);
   }
+});
+
+test('a subject of NATS may have 255 characters, and no more', () => {
+  const field = DOCUMENT_FIELDS.find(({ json }) => json === 'nats_subjects');
+
+  const read = [255, 256].map((length) => field?.kind.read('s'.repeat(length), 'nats_subjects', []));
+
+  assert.deepEqual(read, [['s'.repeat(255)], undefined]);
 });

@@ -37,6 +37,13 @@ test('zones are those of the system where its data are newer than those of Node'
   assert.equal(zones.table('Mars/Olympus'), undefined);
 });
 
+test('a file of the system that names no place is not suggested for a mistyped zone', async (context) => {
+  const directory = await makeData(context, '2999a');
+  await writeFile(join(directory, 'Factory'), tzifFile([[0, 0]], 'UTC0'));
+
+  assert.equal(zoneMistake(openZones(directory), 'Factori'), 'is not a known time zone');
+});
+
 test('a zone has one table by all of its names, and that of Node where the system has none', async (context) => {
   const zones = openZones(await makeData(context, '2999a', '+VERSION'));
 

@@ -170,6 +170,16 @@ test('an attempt whose end the last server has confirmed during the take-over fr
   assert.deepEqual([afterOlderCall.stop, afterNewerCall.stop], [[], ['x']]);
 });
 
+test('a call that would wait is answered at once if the program has an attempt to stop', async () => {
+  const { desk } = takingServer('s2');
+  const { place } = await desk.call(CALL);
+  const runs = [{ execution: 'x', output: '', progress: null, end: null }];
+
+  const answer = await Promise.race([desk.call({ ...CALL, place, runs, waitMs: 10_000 }), turn()]);
+
+  assert.deepEqual(answer?.stop, ['x']);
+});
+
 test('an attempt of the last server that the program has not begun is given back, once no answer of that server holds', async () => {
   const { desk, ends, clock, askAbout } = takingServer('s2', [OPEN]);
   const { place } = await desk.call(CALL);

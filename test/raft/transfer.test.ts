@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Message } from '../../src/raft/types.ts';
-import { type CoreNetwork, CoreNode, network } from './core-node.ts';
+import { CoreNetwork, CoreNode, network } from './core-node.ts';
 import { World } from './world.ts';
 
 const T = 6;
@@ -126,6 +126,27 @@ test('leader transfer ignores proposals: they are refused as without a leader', 
 
   assert.deepEqual(result, { type: 'refused', code: 'no-leader', leader: null });
   assert.equal(leader.state.log.lastIndex, lastIndex);
+});
+
+test('a learner that catches up during a transfer becomes a voter only when that is over', () => {
+  const nodes = new CoreNetwork([...['1', '2', '3'].map((id) => new CoreNode(id)), new CoreNode('4', { voters: [] })]);
+  const leader = nodes.node('1');
+  leader.raft.campaign();
+  nodes.settle();
+  leader.raft.configure({ type: 'add', node: '4', becomesVoter: true, replaces: null });
+  nodes.settle();
+  isolate(nodes, '3');
+  leader.raft.transfer('3');
+  const votersAfter = (ticks: number) => {
+    for (let tick = 0; tick < ticks; tick += 1) {
+      leader.tick(1);
+      nodes.settle();
+    }
+    return leader.state.log.configurations.latest.configuration.voters;
+  };
+
+  assert.deepEqual(votersAfter(T - 1), ['1', '2', '3']);
+  assert.deepEqual(votersAfter(T), ['1', '2', '3', '4']);
 });
 
 test('leader transfer receives a higher term vote: whoever wins ends it', () => {

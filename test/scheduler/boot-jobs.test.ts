@@ -65,3 +65,16 @@ test('one entry starts no more than so many jobs: further ones are refused, and 
   put('j1', '@manually');
   assert.equal(put('more').type, 'job');
 });
+
+test('the start of a machine runs no job before its starts_at or after its expires_at', () => {
+  const { machine, start } = setup();
+  const { nowMs } = machine;
+  machine.put({ name: 'mount', schedule: '@reboot', startsAtMs: nowMs + 1_000, expiresAtMs: nowMs + 5_000 });
+
+  const runs = [999, 1_000, 5_000, 5_001].map((afterMs) => {
+    machine.nowMs = nowMs + afterMs;
+    return start(`n${afterMs}`, { boot: 'a', isNew: true });
+  });
+
+  assert.deepEqual(runs, [[], ['mount on n1000'], ['mount on n5000'], []]);
+});

@@ -110,3 +110,14 @@ test('a job that is deleted while its runs are being deleted leaves no rows', ()
   assert.deepEqual(rowsOf(machine, uid), []);
   checkState(machine);
 });
+
+test('a few runs are gone as soon as their deletion is answered', () => {
+  const { machine, uid } = withRuns(3);
+
+  machine.submit({ type: 'forget-runs', name: 'job' });
+
+  assert.deepEqual(
+    rowsOf(machine, uid).filter((key) => /^(?:run|finished|failed)\//.test(key)),
+    [],
+  );
+});

@@ -185,6 +185,7 @@ test('a run whose node is drained lets those behind it go first, and has its tur
   const held = states();
   pass(3 * MINUTE_MS, nodes);
   const passed = states();
+  checkState(machine);
   server.submit({ type: 'undrain-node', name: 'n2' });
   pass(3 * MINUTE_MS, nodes);
   const beside = states();

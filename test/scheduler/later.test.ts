@@ -114,3 +114,14 @@ test('a run on several nodes takes as much of a rate as it begins attempts', () 
 
   assert.deepEqual(counts, [1, 1, 2, 3]);
 });
+
+test('a delayed run begins although raft has refused the first entry that was to begin it', () => {
+  const server = setup();
+  const run = delay(server, 3 * SECOND_MS);
+  server.refuse = ({ type }) =>
+    type === 'end-delays' && server.commands('end-delays').length === 1 ? 'overloaded' : null;
+
+  server.advance(10 * SECOND_MS, ['n1']);
+
+  assert.deepEqual([stateOf(server, run), server.commands('end-delays').length], ['running', 2]);
+});

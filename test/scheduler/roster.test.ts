@@ -157,3 +157,12 @@ test('a node of an earlier build, which does not say what it holds, gets work', 
 
   assert.equal(server.told('n1', 'execute').length, 1);
 });
+
+test('a node that a new leader has not heard yet is silent, and is not said to have a full disk', () => {
+  const roster = new Roster();
+
+  roster.takeIn(rowsOf('n1'));
+
+  assert.equal(roster.isSilent('n1'), true);
+  assert.deepEqual(roster.fullFor(makeJob()), []);
+});

@@ -143,6 +143,8 @@ test('many jobs are planned anew page by page, each once', () => {
   const uids = Array.from({ length: 600 }, (_, n) =>
     put(server, { name: `job-${n}`, schedule: DAILY, timezone: ZONE }),
   );
+  // Only rows on the disk come in pages.
+  server.advance(10 * SECOND_MS, ['n1']);
 
   renew('2026b', -2);
 
