@@ -112,7 +112,7 @@ test('backfill --all leaves out a job that lacks the end of a parent, and one th
   assert.deepEqual(times(), []);
   await cli(['job', 'backfill', 'a', '--missing']);
 
-  assert.match(dry.out, /missed: window-passed; left out unless load and check will have ended as it needs\n/);
+  assert.match(dry.out, /missed: window-passed; left out while it lacks the end of load and check\n/);
   assert.deepEqual([all.code, JSON.parse(all.out)], [0, { job: 'a', succeeded: 0, failed: 0, left: 2 }]);
   assert.match(all.error, /job a is left out, since load and check have not ended as the job needs \(after\)/);
   assert.deepEqual(times(), ['12:04', '12:06']);

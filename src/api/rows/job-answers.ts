@@ -134,10 +134,10 @@ export const MISSED_LINE = object(
     job: text('the name of the job'),
     zone: text('the time zone of its schedule'),
     parent_job: text('the job whose successes start this one; may be empty'),
-    parents: listOf(text(), 'that job, or those that `after` names'),
+    parents: listOf(text(), 'the jobs that `parent_job` or `after` names'),
     lacking_parents: listOf(
       text(),
-      'those of `after` that have not ended as the job needs on the day of its newest time that did not begin, or later',
+      'jobs in `after` whose end is missing since the day of the newest missed or skipped time',
     ),
     paused: orNull(as(PAUSE, 'the pause that holds the job back now')),
     count: whole('how many times there are'),

@@ -54,7 +54,7 @@ async function untilChainsEnded(session: Asking, names: readonly string[], seen:
   }
 }
 
-/** Of a job, the newest. */
+/** The list of a job's runs begins with the open ones. */
 const RUNS_MAX = 100;
 /** A run that has found no place within this time may wait for days. */
 const PENDING_MS_MAX = 30_000;

@@ -92,7 +92,7 @@ function plannedText(lines: readonly MissedLine[]): string {
     [
       [...new Set(stretches.map(whyText))].join(', '),
       ...(paused === null ? [] : ['left out while it is paused']),
-      ...(lacking.length === 0 ? [] : [`left out unless ${lacking.join(' and ')} will have ended as it needs`]),
+      ...(lacking.length === 0 ? [] : [`left out while it lacks the end of ${lacking.join(' and ')}`]),
     ].join('; '),
   ]);
   return table(['JOB', 'TIMES', 'FIRST', 'LAST', 'WHY'], rows, '');
