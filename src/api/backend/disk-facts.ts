@@ -1,5 +1,6 @@
 /** What a server's state on disk says: as old as the last flush, and there without asking another thread. */
 import { parseUid } from '../../jobs/ids.ts';
+import { majority } from '../../raft/configuration.ts';
 import type { Standing } from '../../raft/raft-protocol.ts';
 import { idIndex } from '../../scheduler/state/id-index.ts';
 import { WHY_HELD } from '../../scheduler/state/restore-rows.ts';
@@ -28,7 +29,8 @@ export function leaderCheck(reader: DiskReader, leader: string | null, hearing: 
 export function serversCheck(reader: DiskReader, { voters, heard }: Hearing): Check {
   // Without NATS another check names the cause.
   const silent = typeof heard === 'string' ? [] : voters.filter((voter) => !heard.has(voter));
-  const risk = voters.length - silent.length > majorityOf(voters) ? '' : '; if one more server fails, no job fires';
+  const risk =
+    voters.length - silent.length > majority(voters.length) ? '' : '; if one more server fails, no job fires';
   const detail = silent.length === 0 ? '' : `nothing is heard of ${namesOf(reader, silent)}${risk}`;
   return { name: 'servers', isOk: true, detail };
 }
@@ -42,7 +44,7 @@ export function whyNoLeader(checks: readonly Check[]): string | undefined {
 function whyNone(reader: DiskReader, { voters, heard, standing }: Hearing): string {
   if (typeof heard === 'string') return `NATS at ${heard} does not answer`;
   const silent = voters.filter((voter) => !heard.has(voter));
-  const needed = majorityOf(voters);
+  const needed = majority(voters.length);
   const rule = `it takes ${needed} of ${voters.length} servers to elect one`;
   if (voters.length - silent.length < needed) return `${rule}, and nothing is heard of ${namesOf(reader, silent)}`;
   if (standing?.isWounded === true)
@@ -62,10 +64,6 @@ export function logCheck(isDiskHanging: boolean): Check {
     isOk: !isDiskHanging,
     detail: isDiskHanging ? 'the disk has not written the log for seconds' : '',
   };
-}
-
-function majorityOf(voters: readonly string[]): number {
-  return Math.floor(voters.length / 2) + 1;
 }
 
 function namesOf(reader: DiskReader, nodes: readonly string[]): string {
