@@ -58,7 +58,7 @@
 import { CodedError } from '../../base/errors.ts';
 
 /** The highest feature level that this build knows. */
-export const KNOWN_LEVEL = 9;
+export const KNOWN_LEVEL = 10;
 
 export interface ClusterLevel {
   /** Never goes back. */
