@@ -165,7 +165,8 @@ export function readProcess(pid: number): ProcessFacts | undefined {
       parent: Number(fields[1]),
       group: Number(fields[2]),
       session: Number(fields[3]),
-      isZombie: fields[0] === 'Z' || fields[0] === 'X',
+      // The state is that of the main thread, which may exit before the other threads.
+      isZombie: (fields[0] === 'Z' || fields[0] === 'X') && Number(fields[17]) <= 1,
       isBusy: fields[0] === 'R' || fields[0] === 'D',
       residentBytes: Number(fields[21]) * PAGE_BYTES,
     };

@@ -36,6 +36,8 @@ export interface ChildRunOptions extends ChildWork {
 /** KILL is repeated, for those that a look has missed while they began. What is alive after it is left behind, and named. */
 const KILLS = 4;
 const KILL_AGAIN_MS = 500;
+/** How long a stop waits for the launcher to report the exit of a dead leader. After that, the whole run is terminated. */
+const EXIT_REPORT_MS = 5_000;
 /** What has so many times its limit, although it was told to end, gets no grace any more. */
 const EXCESS = 2;
 /** Between looks for progress. */
@@ -69,6 +71,8 @@ export class ChildRun implements LaunchListener {
   readonly #processes: RunProcesses;
   #openOutputs = new Set<Readable>();
   #stop: Stop | null = null;
+  /** A stop that waits for the launcher to report the leader's start or exit. */
+  #deferredStop: Stop | null = null;
   #graceMs = Number.POSITIVE_INFINITY;
   /** `performance.now()` of the end of the grace; infinite until the first TERM. */
   #killAtMs = Number.POSITIVE_INFINITY;
@@ -79,10 +83,13 @@ export class ChildRun implements LaunchListener {
   #late: LateOutput | null = null;
   /** Processes that live on. */
   #left = '';
+  /** The run ends as soon as the output that is already in its pipes has been read. */
+  #isDraining = false;
   #isOver = false;
   #holder: (Holder & { readonly atMs: number }) | null = null;
   #limitTimer: Timer | null = null;
   #killTimer: NodeJS.Timeout | null = null;
+  #exitTimer: NodeJS.Timeout | null = null;
 
   constructor(options: ChildRunOptions) {
     this.#options = options;
@@ -124,16 +131,31 @@ export class ChildRun implements LaunchListener {
 
   /** TERM to all its processes, KILL after the grace. The first reason counts, and the grace that ends first. */
   stop(stop: Stop, graceMs = this.#options.command.graceMs): void {
+    if (this.#isOver) return;
+    this.#graceMs = Math.min(this.#graceMs, graceMs);
+    // The launcher's reports lag behind the kernel, and a stop must not kill the services of a run that has already finished.
+    if (this.#exit === null && !this.#isTold && !this.#processes.isLeaderRunning) {
+      this.#deferredStop ??= stop;
+      if (this.pid !== null) this.#exitTimer ??= setTimeout(() => this.#terminate(stop), EXIT_REPORT_MS);
+      return;
+    }
     // With the leader its work has ended: nothing is stopped but those who read the rest of its output.
     if (this.#exit !== null && !this.#isTold) this.#settle(this.#options.listProcesses(), true);
-    if (this.#isOver) return;
-    if (!this.#isTold) this.#stop ??= stop;
-    this.#tell(graceMs);
+    this.#terminate(stop);
+  }
+
+  #terminate(stop: Stop): void {
+    if (this.#isOver || this.#isDraining) return;
+    if (!this.#isTold) this.#stop ??= this.#deferredStop ?? stop;
+    this.#tell(this.#graceMs);
+  }
+
+  #retryDeferredStop(): void {
+    if (this.#deferredStop !== null) this.stop(this.#deferredStop, this.#graceMs);
   }
 
   #tell(graceMs: number): void {
     this.#graceMs = Math.min(this.#graceMs, graceMs);
-    if (this.pid === null) return;
     const killAtMs = performance.now() + this.#graceMs;
     // Whoever asks again and again must not put it off.
     if (this.#killAtMs <= killAtMs) return;
@@ -188,8 +210,7 @@ export class ChildRun implements LaunchListener {
     }
     const { timeoutMs } = this.#options.command;
     if (timeoutMs !== null) this.#limitTimer = CLOCK.after(timeoutMs, () => this.stop(timeLimitStop(timeoutMs)));
-    // It was cancelled before it had started.
-    if (this.#stop !== null) this.stop(this.#stop, this.#graceMs);
+    this.#retryDeferredStop();
   }
 
   failed(text: string): void {
@@ -202,7 +223,9 @@ export class ChildRun implements LaunchListener {
     this.#exit ??= { exitCode, signal: signalName };
     this.#processes.hasLeaderEnded = true;
     this.#late ??= new LateOutput();
+    if (this.#exitTimer !== null) clearTimeout(this.#exitTimer);
     this.#endIfOver();
+    this.#retryDeferredStop();
   }
 
   #lookForProgress(): void {
@@ -256,7 +279,7 @@ export class ChildRun implements LaunchListener {
   }
 
   #endIfOver(): void {
-    if (this.#isOver || this.#exit === null || this.#openOutputs.size > 0) return;
+    if (this.#isOver || this.#isDraining || this.#exit === null || this.#openOutputs.size > 0) return;
     const { endsBackground, listProcesses, mayLookAtOnce } = this.#options;
     if (this.#isTold) {
       // Nearly always nobody is left, and it need not wait for the next look at all runs.
@@ -267,24 +290,29 @@ export class ChildRun implements LaunchListener {
 
   /** The leader has ended: ends the run, unless output is still to come. In a hurry only the rest of a pipe is waited for. */
   #settle(processes: readonly ProcessFacts[], isInHurry = false): void {
-    if (this.#isOver || this.#exit === null) return;
+    const exit = this.#exit;
+    if (this.#isOver || this.#isDraining || exit === null) return;
     const left = this.#processes.allIn(processes);
     const isAll =
       this.#openOutputs.size === 0 ||
       (isInHurry ? lastReaders(left).length === 0 : this.#late?.isOver(left, this.output.totalBytes));
     if (!isAll) return;
     if (this.#options.endsBackground && left.length > 0) return this.#tell(this.graceMs);
-    this.#leave(left, this.#exit);
+    if (this.#openOutputs.size === 0) return this.#leave(left, exit);
+    this.#isDraining = true;
+    void this.#options.throttle.drain([...this.#openOutputs]).then(() => this.#leave(left, exit));
   }
 
   #leave(left: readonly ProcessFacts[], exit: Exit): void {
     for (const one of left) makeService(one);
     this.#left = namesOf(left);
-    if (this.#openOutputs.size > 0) {
+    // A pipe that has reached its end stays in the set until it is closed.
+    const held = [...this.#openOutputs].filter((output) => output.readable);
+    if (held.length > 0) {
       this.#note(
         `left running, and what it prints from now on is lost: ${this.#left || 'a process that cannot be found'}`,
       );
-      for (const output of this.#openOutputs) readOn(output);
+      for (const output of held) readOn(output);
     } else if (this.#left !== '' && exit.exitCode !== 0) this.#note(`left running: ${this.#left}`);
     this.#end(exit);
   }

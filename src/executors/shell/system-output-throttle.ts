@@ -1,6 +1,9 @@
 import type { Readable } from 'node:stream';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 
 const WINDOW_MS = 20;
+/** Turns of the event loop: the rest of the current one, one to read a pipe's contents, and one to see its end. */
+const DRAIN_TURNS = 3;
 
 /**
  * Reads what children write, all runs together at most `bytesPerSecond`, so that children that write without end take a
@@ -10,6 +13,7 @@ export class OutputThrottle {
   readonly #windowBytes: number;
   #leftBytes: number;
   readonly #paused = new Set<Readable>();
+  readonly #draining = new WeakSet<Readable>();
   #timer: NodeJS.Timeout | null = null;
 
   constructor(bytesPerSecond: number) {
@@ -23,7 +27,7 @@ export class OutputThrottle {
       write(bytes);
       this.#leftBytes -= bytes.length;
       this.#timer ??= setTimeout(() => this.#nextWindow(), WINDOW_MS);
-      if (this.#leftBytes > 0) return;
+      if (this.#leftBytes > 0 || this.#draining.has(stream)) return;
       stream.pause();
       this.#paused.add(stream);
     });
@@ -33,6 +37,12 @@ export class OutputThrottle {
       this.#paused.delete(stream);
       ended();
     });
+  }
+
+  /** Reads what is already in these pipes, regardless of the rate. The caller must then close them or hand them over. */
+  async drain(streams: readonly Readable[]): Promise<void> {
+    for (const stream of streams) this.#draining.add(stream.resume());
+    for (let turn = 0; turn < DRAIN_TURNS; turn += 1) await nextTurn();
   }
 
   #nextWindow(): void {

@@ -1,4 +1,4 @@
-import { isStartedBy, isThere, membersOf, type ProcessFacts, signal } from '../hosts/system-processes.ts';
+import { isStartedBy, isThere, membersOf, type ProcessFacts, readProcess, signal } from '../hosts/system-processes.ts';
 
 /** The processes of one run: its leader, and all that this has started. */
 export class RunProcesses {
@@ -11,6 +11,13 @@ export class RunProcesses {
   constructor(execution: string, nodePid: string) {
     this.#execution = execution;
     this.#nodePid = nodePid;
+  }
+
+  /** Asks the kernel, which knows of an exit before the launcher reports it. */
+  get isLeaderRunning(): boolean {
+    if (this.leader === null || this.hasLeaderEnded) return false;
+    const facts = readProcess(this.leader);
+    return facts === undefined ? isThere(this.leader) : !facts.isZombie;
   }
 
   /** But for those who have left session and parents. */
