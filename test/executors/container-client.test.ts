@@ -6,7 +6,7 @@ import { after, before, test } from 'node:test';
 import { silentLog } from '../../src/base/telemetry.ts';
 import { createClientExecutor } from '../../src/executors/clients/client-executor.ts';
 import { ContainerEngine, findEngine } from '../../src/executors/clients/system-container-engine.ts';
-import { followProgress } from '../../src/executors/clients/system-container-report.ts';
+import { followProgress, reportPath } from '../../src/executors/clients/system-container-report.ts';
 import { readOptions } from '../../src/jobs/options/read-options.ts';
 import { until } from '../helpers/dev-node.ts';
 import { containerSuite } from '../suites/containers.ts';
@@ -103,6 +103,36 @@ test('a container has succeeded also if its engine goes away before it gives the
 
   assert.equal(ending.outcome, 'succeeded', ending.reason);
 });
+
+for (const { title, tmpMode, volumes = '', isRefusingCopies = false, copied = [], output = '' } of [
+  { title: 'an image without /tmp gets one that any user can write to', tmpMode: null, copied: ['drwxrwxrwt /tmp/'] },
+  {
+    title: 'a restricted /tmp gets a writable report file',
+    tmpMode: 0o755,
+    copied: [`-rw-rw-rw- ${reportPath('ID')}`],
+  },
+  { title: 'a writable /tmp is left as it is', tmpMode: 0o777 },
+  { title: 'a volume at /tmp is left as it is', tmpMode: 0o755, volumes: 'data:/data,/srv/scratch:/tmp/:rw' },
+  {
+    title: 'a container runs, with a warning, if the engine refuses to create its /tmp',
+    tmpMode: null,
+    isRefusingCopies: true,
+    output: 'carillon: $CARILLON_REPORT may not be writable: container rootfs is marked read-only\n',
+  },
+]) {
+  test(title, async (context) => {
+    const clients = createClientExecutor({ environment: { DOCKER_HOST: `unix://${engine.socket}` }, log: silentLog });
+    context.after(() => Object.assign(engine, { tmpMode: 0o777, isRefusingCopies: false }));
+    Object.assign(engine, { tmpMode, isRefusingCopies });
+    const task = taskOf({ image: 'carillon-test/busybox:1', volumes }, { executor: 'container' });
+
+    const ending = await run(clients, task);
+    await clients.close();
+
+    const entries = engine.copied.splice(0).map((entry) => entry.replace(task.execution, 'ID'));
+    assert.deepEqual([ending.outcome, textOf(ending), entries], ['succeeded', output, copied]);
+  });
+}
 
 test('an engine that does not answer is asked for the progress once', async (context) => {
   context.mock.timers.enable({ apis: ['setInterval'] });

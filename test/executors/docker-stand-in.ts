@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { existsSync, rmSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { basename, dirname } from 'node:path';
-import { text } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
 
 interface Container {
   readonly Id: string;
@@ -25,6 +25,8 @@ interface Container {
 }
 
 const API_MINOR = 41;
+/** The directory bit of Go's `os.FileMode`. */
+const GO_DIRECTORY = 2 ** 31;
 
 export class DockerStandIn {
   readonly socket: string;
@@ -38,6 +40,11 @@ export class DockerStandIn {
   readonly warnings: string[] = [];
   /** Whether the engine breaks off instead of giving files. */
   isGivingNoFiles = false;
+  /** Permissions of `/tmp` as the engine reports them; null: the image has none. */
+  tmpMode: number | null = 0o777;
+  /** What was copied into containers before their start, as `tar` lists it: permissions and path. */
+  readonly copied: string[] = [];
+  isRefusingCopies = false;
   readonly #server = createServer((request, response) => void this.#answer(request, response));
   #last = 0;
 
@@ -65,7 +72,7 @@ export class DockerStandIn {
     const { method = '', url = '' } = request;
     this.asked.push(`${method} ${url}`);
     const { pathname, searchParams } = new URL(url, 'http://docker');
-    const body = await text(request);
+    const body = await buffer(request);
     const end = (status: number, answer: unknown = {}) => void response.writeHead(status).end(JSON.stringify(answer));
     if (pathname === '/_ping') return void response.writeHead(200, { 'api-version': `1.${API_MINOR}` }).end('OK');
     const [, minor, kind, id = '', action = ''] =
@@ -82,7 +89,7 @@ export class DockerStandIn {
       return end(200, { status: 'Downloaded' });
     }
     if (id === 'json') return end(200, this.#list(JSON.parse(searchParams.get('filters') ?? '{}')));
-    if (id === 'create') return this.#create(searchParams.get('name') ?? '', JSON.parse(body), end);
+    if (id === 'create') return this.#create(searchParams.get('name') ?? '', JSON.parse(body.toString()), end);
     const container = this.containers.get(id);
     if (container === undefined) return end(404, { message: `No such container: ${id}` });
     if (method === 'DELETE') {
@@ -92,7 +99,17 @@ export class DockerStandIn {
       if (report !== undefined) rmSync(report.slice('CARILLON_REPORT='.length), { force: true });
       return end(204);
     }
-    if (action === 'archive') {
+    if (action === 'archive' && method === 'HEAD') {
+      if (this.tmpMode === null) return end(404);
+      const stat = Buffer.from(JSON.stringify({ name: 'tmp', mode: GO_DIRECTORY + this.tmpMode })).toString('base64');
+      response.writeHead(200, { 'x-docker-container-path-stat': stat }).end();
+    } else if (action === 'archive' && method === 'PUT') {
+      if (this.isRefusingCopies) return end(403, { message: 'container rootfs is marked read-only' });
+      const { status, stdout } = spawnSync('tar', ['-tv'], { input: body, encoding: 'utf8' });
+      const fields = stdout.trim().split(' ');
+      if (container.process === undefined) this.copied.push(`${fields[0]} ${searchParams.get('path')}${fields.at(-1)}`);
+      end(status === 0 ? 200 : 400);
+    } else if (action === 'archive') {
       if (this.isGivingNoFiles) return void response.destroy();
       const path = searchParams.get('path') ?? '';
       if (!existsSync(path)) return end(404, { message: 'Could not find the file' });

@@ -19,6 +19,7 @@ import { endAsReported } from './reported-end.ts';
 import { ContainerEngine, type EngineAnswer, messageIn, NoEngine } from './system-container-engine.ts';
 import { provideImage } from './system-container-image.ts';
 import { followProgress, reportIn, reportPath } from './system-container-report.ts';
+import { prepareReport } from './system-container-tmp.ts';
 import { isDoneWithin } from './unless-ended.ts';
 
 type Options = OptionValues<typeof CONTAINER.options>;
@@ -41,6 +42,7 @@ export async function run(options: Options, context: ClientContext): Promise<unk
   const stop = (): void => void engine.ask('POST', `/containers/${id}/stop?t=${graceSeconds}`).catch(() => {});
   const following = followProgress(engine, id, context);
   try {
+    await prepareReport(engine, id, options.volumes, context);
     const output = await attach(engine, id, context);
     mustBe(await engine.ask('POST', `/containers/${id}/start`), 'not started');
     context.signal.addEventListener('abort', stop);

@@ -95,7 +95,7 @@ export class ContainerEngine {
     throw new AttemptFailure('no container engine', `container: ${text}`);
   }
 
-  /** Throws a `NoEngine` if the engine does not answer. `body` becomes JSON. */
+  /** Throws a `NoEngine` if the engine does not answer. `body` becomes JSON; a `Buffer` is sent as a tar archive. */
   async ask(method: string, path: string, body?: unknown): Promise<EngineAnswer> {
     const response = await this.open(method, path, body);
     const chunks: Buffer[] = [];
@@ -147,7 +147,8 @@ export class ContainerEngine {
   ): Promise<IncomingMessage> {
     const { certificates, text: _text, ...way } = this.#address;
     const request = certificates === undefined ? http.request : requestHttps;
-    const payload = body === undefined ? '' : JSON.stringify(body);
+    const isArchive = Buffer.isBuffer(body);
+    const payload = isArchive ? body : body === undefined ? '' : JSON.stringify(body);
     return new Promise((resolve, reject) => {
       const sent = request(
         {
@@ -156,7 +157,7 @@ export class ContainerEngine {
           ...{ method, path, agent: false },
           headers: {
             host: 'docker',
-            ...(body === undefined ? {} : { 'content-type': 'application/json' }),
+            ...(body === undefined ? {} : { 'content-type': isArchive ? 'application/x-tar' : 'application/json' }),
             'content-length': Buffer.byteLength(payload),
             ...headers,
           },

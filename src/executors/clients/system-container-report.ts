@@ -5,12 +5,12 @@ import type { ContainerEngine } from './system-container-engine.ts';
 
 const LOOK_MS = 5_000;
 /** Of the container. */
-const DIRECTORY = '/tmp';
-const BLOCK_BYTES = 512;
+export const REPORT_DIRECTORY = '/tmp';
+export const BLOCK_BYTES = 512;
 
 /** Its name is that of the attempt, since several containers may have one volume there. */
 export function reportPath(execution: string): string {
-  return `${DIRECTORY}/carillon-${execution}`;
+  return `${REPORT_DIRECTORY}/carillon-${execution}`;
 }
 
 /** '': there is none, or the container had it in memory only. */
