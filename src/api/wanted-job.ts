@@ -1,15 +1,17 @@
 /** A job as a client wants it: read from its document, checked, and with what the put should warn of. */
 import { CodedError } from '../base/errors.ts';
 import { decodeText } from '../base/text.ts';
+import { CATCH_UP_WINDOW_MS } from '../jobs/catch-up.ts';
 import type { Field } from '../jobs/field.ts';
 import type { JsonMap } from '../jobs/field-kinds.ts';
 import { neededInputs } from '../jobs/inputs.ts';
 import { fullJob, type Job, type Json, shortJob } from '../jobs/job.ts';
 import { JOB_FIELDS } from '../jobs/job-fields.ts';
 import { hasExecutor } from '../jobs/node-executors.ts';
-import { needsLevel9 } from '../jobs/schedule.ts';
+import { needsLevel9, parseSchedule } from '../jobs/schedule.ts';
 import { limitWarnings } from '../jobs/shared-limit.ts';
 import { parentField, startsBy } from '../jobs/starts-by.ts';
+import { pastTimeWarning } from '../jobs/timing.ts';
 import type { Refusal, WantedJob } from '../scheduler/state/intent.ts';
 import type { JobView } from '../scheduler/state/views.ts';
 import { type ApiContext, type Call, isPresent, mustBeKnownToAll } from './call.ts';
@@ -17,7 +19,6 @@ import { hasTimesOfZone } from './document-times.ts';
 import { type DocumentContext, readJobDocument } from './job-document.ts';
 import { parseJson, shorten } from './json-text.ts';
 import { receiverWarnings } from './message-operations.ts';
-import { refusePastTime } from './past-time.ts';
 import { invalid } from './problem.ts';
 
 import { secretWarnings } from './secret-operations.ts';
@@ -32,9 +33,7 @@ export interface Wish extends WantedJob {
 /** The one job in the body of the call. */
 export async function readWish(context: ApiContext, call: Call): Promise<Wish> {
   const document = withWrittenOptions(parseJson(call.body), () => decodeText(call.body, 'the body'));
-  const wish = await wishOf(context, call, document);
-  await refusePastTime(context, wish.full, document);
-  return wish;
+  return wishOf(context, call, document);
 }
 
 export async function wishOf(context: ApiContext, call: Call, document: Json): Promise<Wish> {
@@ -58,6 +57,7 @@ export async function wishOf(context: ApiContext, call: Call, document: Json): P
     warnings: [
       ...warnings,
       ...earlyWarnings(job, level),
+      ...recentTimeWarnings(job, level, checking.nowMs),
       ...(job.limits === null ? [] : limitWarnings(backend.storedLimits(), job.limits)),
       ...receiverWarnings(job, messages),
       ...secretWarnings(context, job),
@@ -88,6 +88,14 @@ async function storedTimes(
 function earlyWarnings(job: Job, level: number): readonly string[] {
   if (level >= 7 || hasExecutor({}, job)) return [];
   return [`not every server knows the executor ${job.executor} yet: its runs may fail until all are upgraded`];
+}
+
+/** Below level 9 an `@at` time within the last minute does not run. Older times always get a warning from the job check. */
+function recentTimeWarnings(job: Job, level: number, nowMs: number): readonly string[] {
+  const parsed = level < 9 && startsBy(job).isScheduled ? parseSchedule(job.schedule) : undefined;
+  if (parsed?.type !== 'schedule' || parsed.schedule.type !== 'at') return [];
+  const ageMs = nowMs - parsed.schedule.atMs;
+  return ageMs >= 0 && ageMs < CATCH_UP_WINDOW_MS ? [pastTimeWarning(job.schedule)] : [];
 }
 
 /** `view`: the job as it was stored. */

@@ -137,10 +137,13 @@ export function timingWarnings(job: TimedJob, timing: Timing, context: TimingCon
   return [...warnings.filter((warning) => warning !== undefined), ...scheduleDoubts(job.schedule, schedule)];
 }
 
+export function pastTimeWarning(schedule: string): string {
+  return `the time of '${schedule}' has passed: the job does not run by its schedule`;
+}
+
 function neverFiring(job: TimedJob, schedule: Schedule, zone: ZoneTable, nowMs: number): string | undefined {
   const atMs = schedule.type === 'at' ? schedule.atMs : Number.POSITIVE_INFINITY;
-  if (atMs <= nowMs - CATCH_UP_WINDOW_MS)
-    return `the time of '${job.schedule}' has passed: the job does not run by its schedule`;
+  if (atMs <= nowMs - CATCH_UP_WINDOW_MS) return pastTimeWarning(job.schedule);
   // A time of the last minute runs too.
   const fromMs = Math.min(nowMs, atMs - 1);
   const afterMs = Math.max(fromMs, (job.startsAtMs ?? fromMs) - 1);

@@ -14,14 +14,25 @@ function setup() {
   return call;
 }
 
-test('a time that has passed is refused, with what was read on which clock', async () => {
+test('a job whose time has passed is stored with a warning that shows how the time was read', async () => {
   const call = setup();
 
   const put = await call('POST', '/v1/jobs', JOB);
 
-  const said = `job a: schedule "${PAST}": has passed: it was read as 2026-11-25T12:55:00+01:00 on the clock of Europe/Berlin`;
-  assert.equal(put.status, 400);
-  assert.equal(String(at(put.json, 'detail')).startsWith(said), true, put.text);
+  const warning = "the time of '@at 2026-11-25T12:55:00+01:00' has passed: the job does not run by its schedule";
+  assert.deepEqual([put.status, put.headers['carillon-warning']], [201, warning]);
+  assert.deepEqual(at(put.json, 'warnings'), [warning]);
+  assert.equal((await call('GET', '/v1/jobs/a')).status, 200);
+});
+
+test('below level 9 a time within the last minute gets the warning too, because it does not run', async () => {
+  const { call, backend } = open();
+  backend.level = 8;
+
+  const put = await call('POST', '/v1/jobs', { ...JOB, schedule: '@at 2026-11-25T11:59:30Z' });
+
+  assert.equal(put.status, 201);
+  assert.match(String(put.headers['carillon-warning']), /has passed: the job does not run/);
 });
 
 test('a list comes from files, whose jobs may have run in another cluster: it is taken with a warning', async () => {
