@@ -34,10 +34,13 @@ const METRICS_MS = 1_000;
  */
 const START_DEADLINE_MS = 7 * 24 * 3_600_000;
 
+/** Asks for the thread's metrics, in the Prometheus text format. */
+export interface MetricsMessage {
+  readonly type: 'metrics';
+}
+
 /** For what the thread has beside its actors. */
 export type ThreadMessage =
-  /** Asks for its metrics, as Prometheus reads them. */
-  | { readonly type: 'metrics' }
   | { readonly type: 'log-level'; readonly level: LogLevel }
   /** Its connections go on at another server of NATS. */
   | { readonly type: 'other-nats' };
@@ -56,7 +59,8 @@ export function consensusThread(options: {
   readonly nats: NatsWay | null;
   readonly onStopProcess: (error: unknown, actor: string) => void;
 }): ConsensusThread {
-  let rest: ActorRef<ThreadMessage, string> | null = null;
+  let rest: ActorRef<ThreadMessage> | null = null;
+  let metrics: ActorRef<MetricsMessage, string> | null = null;
   return {
     async place({ self, timing, system }) {
       const early = takeEarlyWorker();
@@ -71,6 +75,7 @@ export function consensusThread(options: {
       });
       await tellingSlow(system, 'its log and state, which a thread reads', thread.start());
       rest = thread.link.ref('thread');
+      metrics = thread.link.ref('metrics');
       const reader = await openReader(options);
       return {
         here: null,
@@ -91,7 +96,7 @@ export function consensusThread(options: {
     setLogLevel: (level) => rest?.send({ type: 'log-level', level }),
     tryOtherNats: () => rest?.send({ type: 'other-nats' }),
     async metricsText(mainText) {
-      const outcome = rest === null ? null : await askPromise(rest, { type: 'metrics' }, METRICS_MS);
+      const outcome = metrics === null ? null : await askPromise(metrics, { type: 'metrics' }, METRICS_MS);
       const isUp = outcome?.type === 'answer';
       const up = [
         '# HELP carillon_thread_up Whether the thread answered in time.',

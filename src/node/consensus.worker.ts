@@ -9,7 +9,7 @@ import type { Disk } from '../store/disk.ts';
 import { openSystemDisk } from '../store/system-disk.ts';
 import { receiveArrivals } from './arrivals.ts';
 import { startConsensus } from './consensus.ts';
-import type { ConsensusThreadConfig, ThreadMessage } from './consensus-thread.ts';
+import type { ConsensusThreadConfig, MetricsMessage, ThreadMessage } from './consensus-thread.ts';
 import { THREAD } from './consensus-worker.ts';
 import { openConsensusWires } from './nats-wires.ts';
 
@@ -25,16 +25,21 @@ serveThread<ConsensusThreadConfig>({
   metrics,
   async start({ self, timing, directory, nats }, system, link) {
     disk = await openSystemDisk(directory, { lock: 'shared' });
-    system.spawn<ThreadMessage, string>({
-      name: 'thread',
+    // Actor names are public: they are values of the `actor` label, and part of StatsD names.
+    system.spawn<MetricsMessage, string>({
+      name: 'metrics',
       create: () => ({
-        receive: (message, reply) => {
-          if (message.type === 'log-level') return setLogLevel(message.level);
-          if (message.type === 'other-nats') return tryOther();
+        receive: (_message, reply) => {
           system.sample();
           reportLoopDelay(metrics, THREAD);
           void metrics.text().then(reply);
         },
+      }),
+    });
+    system.spawn<ThreadMessage>({
+      name: 'thread',
+      create: () => ({
+        receive: (message) => (message.type === 'log-level' ? setLogLevel(message.level) : tryOther()),
       }),
     });
     const backend = link.ref<BackendMessage, unknown>('backend');

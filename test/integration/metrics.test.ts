@@ -39,6 +39,8 @@ test('after a run by schedule all metrics have values, and none names a job', as
     );
   }
   assert.match(text, /^carillon_fires_total\{[^}]*reason="[^}]*\} [1-9]/m);
+  for (const actor of ['metrics', 'thread'])
+    assert.match(text, new RegExp(`^carillon_mailbox_depth\\{[^}]*actor="${actor}"`, 'm'));
   assert.match(text, /^carillon_slots\{[^}]*state="free"[^}]*\} [1-9]/m);
   assert.match(text, /^carillon_raft_leader(\{[^}]*\})? 1$/m);
   assert.match(text, /^carillon_raft_fsync_seconds_count(\{[^}]*\})? [1-9]/m);
