@@ -6,6 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { atAddress } from '../base/errors.ts';
 import { http } from '../base/system-http.ts';
 import { ADDRESS_MS, trustedAuthorities } from '../base/system-outgoing.ts';
+import { retryAfterMs } from '../base/system-retry-after.ts';
 import type { Headers } from '../jobs/options/http-options.ts';
 import { oneLine } from './plain-text.ts';
 
@@ -91,18 +92,12 @@ function exchange({ method, url, headers, body }: PostRequest, signal: AbortSign
       }
       readStart(response, REASON_BYTES).then((text) => {
         const reason = withoutPath(text, url);
-        reject(new PostRefusal(reason === '' ? '' : `: ${reason}`, status, pauseOf(answered['retry-after'])));
+        const pauseMs = retryAfterMs(answered['retry-after'], Date.now()) ?? null;
+        reject(new PostRefusal(reason === '' ? '' : `: ${reason}`, status, pauseMs));
       }, reject);
     });
     request.end(body);
   });
-}
-
-/** Seconds, or a date (RFC 9110, section 10.2.3). */
-function pauseOf(retryAfter: string | undefined): number | null {
-  if (retryAfter === undefined) return null;
-  const ms = /^\d+$/.test(retryAfter) ? Number(retryAfter) * 1_000 : Date.parse(retryAfter) - Date.now();
-  return Number.isFinite(ms) ? Math.max(0, ms) : null;
 }
 
 /** The path may be a secret, and the reason is shown. */

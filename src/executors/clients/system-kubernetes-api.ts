@@ -6,6 +6,7 @@ import type { KubeConfig } from '@kubernetes/client-node';
 import { messageOf } from '../../base/errors.ts';
 import { http } from '../../base/system-http.ts';
 import { PROBE_MS } from '../../base/system-outgoing.ts';
+import { retryAfterMs } from '../../base/system-retry-after.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
 import { findCluster } from './system-kubeconfig.ts';
 
@@ -120,6 +121,6 @@ export class KubernetesApi {
 }
 
 /** Kubernetes gives whole seconds. */
-function againMsOf(seconds = ''): number {
-  return /^\d+$/.test(seconds) ? Math.min(AGAIN_MS_MAX, Math.max(AGAIN_MS, Number(seconds) * 1_000)) : AGAIN_MS;
+function againMsOf(header: string | undefined): number {
+  return Math.min(AGAIN_MS_MAX, Math.max(AGAIN_MS, retryAfterMs(header, Date.now()) ?? 0));
 }

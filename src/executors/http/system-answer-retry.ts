@@ -1,3 +1,4 @@
+import { retryAfterMs } from '../../base/system-retry-after.ts';
 import type { SaidRetry } from '../../jobs/execution.ts';
 import { longestRetryMs, readSaidRetry } from '../../jobs/retry.ts';
 
@@ -12,7 +13,6 @@ interface AnswerHeaders {
 export function retryOfAnswer(status: number, headers: AnswerHeaders): SaidRetry | undefined {
   const said = readSaidRetry(headers['carillon-retry']);
   if (said !== undefined || !BUSY.has(status)) return said;
-  const after = headers['retry-after']?.trim() ?? '';
-  const delayMs = /^[0-9]+$/.test(after) ? 1_000 * Number(after) : Date.parse(after) - Date.now();
+  const delayMs = retryAfterMs(headers['retry-after'], Date.now()) ?? 0;
   return delayMs > 0 ? longestRetryMs(delayMs) : undefined;
 }
