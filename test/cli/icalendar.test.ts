@@ -78,6 +78,60 @@ test('endless events go on for five years, or for as many closures as a calendar
   assert.ok(daily.closed.length === 2_000 && daily.until === '2029-09-10', `${daily.closed.length} ${daily.until}`);
 });
 
+test('a rule that never matches leaves only the start of its event', async () => {
+  for (const rule of [
+    ...['SECONDLY', 'HOURLY', 'DAILY', 'MONTHLY', 'YEARLY'].map((freq) => `FREQ=${freq};BYMONTH=2;BYMONTHDAY=30`),
+    'FREQ=DAILY;BYMONTH=4;BYMONTHDAY=31;COUNT=3',
+    'FREQ=DAILY;BYMONTH=4;BYMONTHDAY=31;UNTIL=20280101',
+    'FREQ=DAILY;INTERVAL=7;BYDAY=MO',
+    'FREQ=SECONDLY;INTERVAL=2;BYSECOND=1',
+    'FREQ=MINUTELY;BYSETPOS=2',
+    'FREQ=WEEKLY;BYDAY=MO,TU;BYSETPOS=3',
+    'FREQ=MONTHLY;BYDAY=1MO;BYMONTHDAY=20',
+    'FREQ=MONTHLY;INTERVAL=12;BYMONTH=2',
+    'FREQ=DAILY;INTERVAL=2000000000',
+  ])
+    assert.deepEqual(
+      await closed(`DTSTART:20270101T080000 | DURATION:PT1H | RRULE:${rule}`),
+      ['2027-01-01 08:00-09:00'],
+      rule,
+    );
+});
+
+test('a rule that rarely matches closes exactly its days', async () => {
+  const table: readonly (readonly [string, string, readonly string[]])[] = [
+    ['20240229', 'FREQ=DAILY;BYMONTH=2;BYMONTHDAY=29', ['2028-02-29']],
+    ['20240229', 'FREQ=YEARLY', ['2028-02-29']],
+    ['20270131', 'FREQ=DAILY;BYMONTHDAY=-1;COUNT=3', ['2027-01-31', '2027-02-28', '2027-03-31']],
+    ['20270131', 'FREQ=MONTHLY;COUNT=3', ['2027-01-31', '2027-03-31', '2027-05-31']],
+    ['20000229', 'FREQ=MONTHLY;BYMONTH=2;BYDAY=5TU', ['2028-02-29']],
+    ['20231013', 'FREQ=MONTHLY;BYMONTH=10;BYDAY=FR;BYMONTHDAY=13', ['2028-10-13']],
+    ['20201231', 'FREQ=YEARLY;BYYEARDAY=366', ['2028-12-31']],
+    ['20201231', 'FREQ=YEARLY;BYWEEKNO=53;BYDAY=TH', ['2026-12-31']],
+    ['20270129', 'FREQ=MONTHLY;INTERVAL=30;BYDAY=MO,TU,WE,TH,FR;BYSETPOS=-1', ['2027-01-29', '2029-07-31']],
+    ['20270517', 'FREQ=YEARLY;BYDAY=20MO;UNTIL=20280515', ['2027-05-17', '2028-05-15']],
+    ['20270105', 'FREQ=WEEKLY;INTERVAL=2;BYDAY=TU,SU;WKST=SU;COUNT=3', ['2027-01-05', '2027-01-17', '2027-01-19']],
+  ];
+  for (const [start, rule, days] of table)
+    assert.deepEqual(await closed(`DTSTART;VALUE=DATE:${start} | RRULE:${rule}`), days, rule);
+});
+
+test('the rules of a time zone in the file are followed, and one that never matches does no harm', async () => {
+  const observance = (name: string, from: string, to: string, rule: string): string =>
+    `BEGIN:${name}\nDTSTART:16010101T020000\nTZOFFSETFROM:${from}\nTZOFFSETTO:${to}\nRRULE:${rule}\nEND:${name}\n`;
+  const zone = [
+    observance('STANDARD', '+0200', '+0100', 'FREQ=YEARLY;BYDAY=-1SU;BYMONTH=10'),
+    observance('DAYLIGHT', '+0100', '+0200', 'FREQ=YEARLY;BYDAY=-1SU;BYMONTH=3'),
+    observance('DAYLIGHT', '+0100', '+0500', 'FREQ=DAILY;BYMONTH=2;BYMONTHDAY=30'),
+  ].join('');
+  const event = calendarOf('DTSTART;TZID=Office:20270327T100000 | DURATION:PT1H | RRULE:FREQ=DAILY;COUNT=2');
+  const text = event.replace('BEGIN:VEVENT', `BEGIN:VTIMEZONE\nTZID:Office\n${zone}END:VTIMEZONE\nBEGIN:VEVENT`);
+
+  const { closed: lines } = await closuresOf(text, 'the file', options);
+
+  assert.deepEqual(lines, ['2027-03-27 10:00-11:00 +01:00', '2027-03-28 10:00-11:00 +02:00']);
+});
+
 test('the file is read however people have saved it, and what cannot be read is named', async () => {
   const clean = calendarOf('DTSTART;VALUE=DATE:20261225 | RRULE:FREQ=YEARLY;COUNT=1 | SUMMARY:A long \r\n  day');
   for (const text of [

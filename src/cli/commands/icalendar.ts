@@ -8,6 +8,7 @@ import { CALENDAR_BYTES_MAX, CLOSURES_MAX } from '../../jobs/calendar.ts';
 import { readInstantIn, writeInstant, writeInstantIn } from '../../jobs/instant.ts';
 import { zoneOfWindows } from '../../jobs/windows-zones.ts';
 import { stretchAt, stretchEndMs, stretchOffsetMs, UTC, type Zones, type ZoneTable } from '../../jobs/zone.ts';
+import { expandRule, type RecurrenceRule } from './recurrence-rule.ts';
 
 /** Of the times around now, the only ones that a calendar needs. */
 export interface WrittenOut {
@@ -39,7 +40,7 @@ export async function closuresOf(
   const fromMs = Math.floor(nowMs / DAY_MS - PAST_DAYS) * DAY_MS;
   const toMs = fromMs + YEARS * 366 * DAY_MS;
   const occurrences: Occurrence[] = [];
-  for (const event of eventsIn(ical, text, what)) {
+  for (const event of eventsIn(ical, text, what, toMs)) {
     try {
       for (const { start, end, item } of timesOf(event, toMs)) {
         const found = { fromMs: localMs(start), toMs: localMs(end), remark: remarkOf(item) };
@@ -60,6 +61,8 @@ export async function closuresOf(
 
 type Ical = typeof ICAL;
 type Event = InstanceType<Ical['Event']>;
+type Component = InstanceType<Ical['Component']>;
+type Recur = InstanceType<Ical['Recur']>;
 type Time = InstanceType<Ical['Time']>;
 
 /** By the clock that the event names, as if it were that of UTC. */
@@ -72,7 +75,7 @@ interface Occurrence {
   readonly endZone: ZoneTable | null;
 }
 
-function eventsIn(ical: Ical, text: string, what: string): readonly Event[] {
+function eventsIn(ical: Ical, text: string, what: string, toMs: number): readonly Event[] {
   try {
     // Lines that go on in the next one keep their blanks.
     const lines = text
@@ -82,7 +85,9 @@ function eventsIn(ical: Ical, text: string, what: string): readonly Event[] {
     const parsed = ical.parse(lines) as unknown as readonly [unknown];
     const calendars = (typeof parsed[0] === 'string' ? [parsed] : parsed) as readonly unknown[][];
     return calendars.flatMap((one) => {
-      const all = new ical.Component(one).getAllSubcomponents('vevent');
+      const calendar = new ical.Component(one);
+      boundRules(calendar, toMs);
+      const all = calendar.getAllSubcomponents('vevent');
       const uidOf = (event: (typeof all)[number]) => event.getFirstPropertyValue('uid');
       const isException = (event: (typeof all)[number]) => event.hasProperty('recurrence-id');
       const repeating = new Set(all.filter((event) => !isException(event)).map(uidOf));
@@ -98,6 +103,51 @@ function eventsIn(ical: Ical, text: string, what: string): readonly Event[] {
   } catch (cause) {
     throw new CodedError('invalid', `${what} is no iCalendar file: ${messageOf(cause)}`, { cause });
   }
+}
+
+/** Makes ical.js use `expandRule` for the rules of events and time zones. It still applies `RDATE`, `EXDATE` and exceptions. */
+function boundRules(calendar: Component, toMs: number): void {
+  const zones = calendar.getAllSubcomponents('vtimezone').flatMap((zone) => zone.getAllSubcomponents());
+  for (const component of [...zones, ...calendar.getAllSubcomponents('vevent')]) {
+    for (const property of component.getAllProperties('rrule')) {
+      const rule = property.getFirstValue() as Recur;
+      Object.assign(rule, { iterator: (start: Time) => ruleIterator(rule, start, toMs) });
+    }
+  }
+}
+
+/** The part of `ICAL.RecurIterator` that ical.js itself uses. */
+interface RuleIterator {
+  last: Time | null;
+  completed: boolean;
+  next(): Time | null;
+}
+
+function ruleIterator(rule: Recur, start: Time, toMs: number): RuleIterator {
+  // An all-day event ignores times of day.
+  const { BYHOUR: _hours, BYMINUTE: _minutes, BYSECOND: _seconds, ...dayParts } = rule.parts;
+  const parts = (start.isDate ? dayParts : rule.parts) as RecurrenceRule['parts'];
+  const times = expandRule({ ...rule, parts }, localMs(start) / 1_000, toMs / 1_000);
+  return {
+    last: null,
+    completed: false,
+    next(): Time | null {
+      const { value } = times.next();
+      const time = value === undefined ? null : timeAt(value, start);
+      this.last = time !== null && rule.until && time.compare(rule.until) > 0 ? null : time;
+      this.completed = this.last === null;
+      return this.last;
+    },
+  };
+}
+
+/** A wall-clock time with the zone and value type of `start`. */
+function timeAt(seconds: number, start: Time): Time {
+  const date = new Date(seconds * 1_000);
+  return Object.assign(start.clone(), {
+    ...{ year: date.getUTCFullYear(), month: date.getUTCMonth() + 1, day: date.getUTCDate() },
+    ...{ hour: date.getUTCHours(), minute: date.getUTCMinutes(), second: date.getUTCSeconds() },
+  });
 }
 
 interface Times {
