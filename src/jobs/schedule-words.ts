@@ -34,13 +34,15 @@ const EVERY_DAY = 'every day';
 const HOUR_SECONDS = 3_600;
 /** So many times of a day, or parts of it, are rather named than described. */
 const NAMED_MAX = 3;
+/** Longer lists of irregular times are described by their ranges. */
+const LISTED_MAX = 6;
 
 /** `isAllDay`: it is plain that a day has these times from its begin to its end. */
 function describeTimes(line: CronLine): { readonly text: string; readonly isAllDay: boolean } {
   const hours = members(24, (hour) => isBit(line.hours, hour));
-  const inHour = members(60, (minute) => isOfSixty(line.minutes, minute)).flatMap((minute) =>
-    members(60, (second) => isOfSixty(line.seconds, second)).map((second) => minute * 60 + second),
-  );
+  const minutes = members(60, (minute) => isOfSixty(line.minutes, minute));
+  const seconds = members(60, (second) => isOfSixty(line.seconds, second));
+  const inHour = minutes.flatMap((minute) => seconds.map((second) => minute * 60 + second));
   const times = hours.flatMap((hour) => inHour.map((second) => hour * HOUR_SECONDS + second));
   if (times.length <= NAMED_MAX) return { text: `at ${list(times.map(clock))}`, isAllDay: false };
 
@@ -52,17 +54,37 @@ function describeTimes(line: CronLine): { readonly text: string; readonly isAllD
     if (!isAllDay) return { text: `${every(step)} from ${clock(first)} to ${clock(last)}`, isAllDay };
     return { text: `${every(step)}${first === 0 ? '' : `, the first time at ${clock(first)}`}`, isAllDay };
   }
-  if (inHour.length === 1) return { text: `at ${list(times.map(clock))}`, isAllDay: false };
-  return { text: `${describeHour(inHour)} ${describeHours(hours, inHour)}`, isAllDay: hours.length === 24 };
+  if (inHour.length === 1 && times.length <= LISTED_MAX)
+    return { text: `at ${list(times.map(clock))}`, isAllDay: false };
+  return {
+    text: `${describeHour(inHour, minutes, seconds)} ${describeHours(hours, inHour)}`,
+    isAllDay: hours.length === 24,
+  };
 }
 
 /** Where the times of a day have no common distance: those of an hour. */
-function describeHour(inHour: readonly number[]): string {
+function describeHour(inHour: readonly number[], minutes: readonly number[], seconds: readonly number[]): string {
   const step = stepOf(inHour);
   const [first = 0] = inHour;
-  if (step !== undefined && first === 0 && (inHour.at(-1) ?? 0) + step === HOUR_SECONDS) return every(step);
+  const last = inHour.at(-1) ?? 0;
+  if (step !== undefined && first === 0 && last + step === HOUR_SECONDS) return every(step);
   // Without the hour, such as `:05`.
-  return `at ${list(inHour.map((second) => clock(second).slice(2)))}`;
+  const pastHour = (second: number): string => clock(second).slice(2);
+  if (step !== undefined && inHour.length > NAMED_MAX)
+    return `${every(step)} from ${pastHour(first)} to ${pastHour(last)}`;
+  if (inHour.length <= LISTED_MAX) return `at ${list(inHour.map(pastHour))}`;
+  if (seconds.length === 1 && seconds[0] === 0) return `at ${ranges('minute', minutes)}`;
+  const secondStep = stepOf(seconds);
+  const isAllMinute = secondStep !== undefined && seconds[0] === 0 && secondStep * seconds.length === 60;
+  const inMinute = isAllMinute ? `${every(secondStep)} in` : `at ${ranges('second', seconds)} of`;
+  return `${inMinute} ${minutes.length === 60 ? 'every minute' : ranges('minute', minutes)}`;
+}
+
+/** `minute 5`, `minutes 0 to 10 and 30`, `minutes 0 to 56 in steps of 7`. */
+function ranges(unit: string, values: readonly number[]): string {
+  const step = stepOf(values) ?? 1;
+  if (step > 1 && values.length > NAMED_MAX) return `${unit}s ${values[0]} to ${values.at(-1)} in steps of ${step}`;
+  return `${unit}${values.length === 1 ? '' : 's'} ${list(spansOf(values).map(numbers))}`;
 }
 
 function describeHours(hours: readonly number[], inHour: readonly number[]): string {

@@ -61,3 +61,18 @@ test('what is often read otherwise than it is meant shows in the words', () => {
   ];
   for (const [text, words] of table) assert.equal(wordsOf(text), words, text);
 });
+
+test('ranges are described as ranges', () => {
+  const table: readonly (readonly [string, string])[] = [
+    ['* 5-49 * * * SUN', 'every second from :05 to :49:59 of every hour, every Sunday'],
+    ['5-49 * * * *', 'every minute from :05 to :49 of every hour'],
+    ['*/7 * * * *', 'every 7 minutes from :00 to :56 of every hour'],
+    ['0-10,30,40-50 * * * *', 'at minutes 0 to 10, 30 and 40 to 50 of every hour'],
+    ['* 0-10,30 * * * *', 'every second in minutes 0 to 10 and 30 of every hour'],
+    ['*/10 */7 * * * *', 'every 10 seconds in minutes 0 to 56 in steps of 7 of every hour'],
+    ['0-29 * * * * *', 'at seconds 0 to 29 of every minute of every hour'],
+    ['1-58 1-58 9-17 * * *', 'at seconds 1 to 58 of minutes 1 to 58 from 09:01:01 to 17:58:58 every day'],
+    ['30 1-10,15-23 * * *', 'at :30 from 01:30 to 10:30 and from 15:30 to 23:30 every day'],
+  ];
+  for (const [text, words] of table) assert.equal(wordsOf(text), words, text);
+});

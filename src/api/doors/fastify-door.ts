@@ -14,6 +14,7 @@ import type { Query } from '../query.ts';
 import { answerBroken } from './fastify-client-error.ts';
 import { type DoorCertificate, HANDSHAKE_MS, refusePlainHttp, speakHttps } from './fastify-https.ts';
 import { listen } from './fastify-listen.ts';
+import { HEADER_BYTES_MAX, limitHeader } from './header-limit.ts';
 import { createGuard, foreignPage, isLoopbackHost, pageHeaders } from './http-guard.ts';
 import { OPEN_PATHS, type ProbeContext } from './http-pages.ts';
 import { EVENTS_STALL_MS } from './http-streams.ts';
@@ -115,6 +116,11 @@ export function createDoor(
   };
   const guard = createGuard({ ...context, lock });
   instance.decorateRequest('rights', null);
+  instance.addHook('onSend', (_request, reply, _payload, done) => {
+    for (const [name, value] of Object.entries(reply.getHeaders()))
+      if (typeof value === 'string' && value.length > HEADER_BYTES_MAX) reply.header(name, limitHeader(value));
+    done();
+  });
   if (certificate !== null) {
     instance.addHook('onRequest', async (request, reply) => {
       const refusal = refusePlainHttp(request);

@@ -69,7 +69,8 @@ export class NatsEvents {
         if (told !== null && told.id !== '') headers.set(EVENT_HEADER, told.id);
         const text = told === null ? STILL_HERE : writeJson(told.event);
         const bytesMax = connection.info?.max_payload ?? PAYLOAD_BYTES;
-        if (Buffer.byteLength(text) + HEADERS_BYTES > bytesMax) {
+        // The id is a cursor that grows with the number of attempts, and cannot be truncated.
+        if (Buffer.byteLength(text) + (told?.id.length ?? 0) + HEADERS_BYTES > bytesMax) {
           const detail = `an event is larger than the ${bytesMax} bytes that NATS carries: raise its max_payload, or ask by HTTP`;
           throw new CodedError('too-large', detail);
         }

@@ -3,7 +3,7 @@
  * loses its least important parts instead, and a warning names them: first the beginnings of outputs, then what jobs say, then
  * the ends of lists. A list that can be asked for in parts keeps all of its items: the client has to ask for less.
  */
-import { type Answer, withWarnings } from '../call.ts';
+import { type Answer, warningHeader } from '../call.ts';
 import { type JsonOut, writeJson } from '../json-text.ts';
 import { problem } from '../problem.ts';
 import type { OperationRow } from '../rows/row.ts';
@@ -47,7 +47,10 @@ export function fitAnswer(operation: OperationRow, answer: Answer, bytesMax: num
     if (text !== whole.text) warnings.push(warning);
     if (!fits(text)) continue;
     const reason = `shortened to the ${bytesMax} bytes that NATS carries: ${warnings.join(', ')}`;
-    return { answer: withWarnings(answer, [reason]), text };
+    // First, so that it survives if the header is truncated.
+    const known = answer.headers['Carillon-Warning'];
+    const headers = { ...answer.headers, ...warningHeader(known === undefined ? [reason] : [reason, known]) };
+    return { answer: { ...answer, headers }, text };
   }
   const advice = hasPages(operation)
     ? 'ask for less with _start and _end, output_size_limit or limit'
