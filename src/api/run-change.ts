@@ -2,7 +2,7 @@
 import { CodedError, type Fault } from '../base/errors.ts';
 import { compactJson, membersOf } from '../base/json-parts.ts';
 import { decodeText } from '../base/text.ts';
-import { asVariables, readInputs, withInputFields } from '../jobs/inputs.ts';
+import { asVariables, type InputValues, readInputs, withRunInputs } from '../jobs/inputs.ts';
 import { readInstantIn, type WallClock } from '../jobs/instant.ts';
 import type { Job, Json } from '../jobs/job.ts';
 import { checkOptions } from '../jobs/job-check.ts';
@@ -10,7 +10,7 @@ import type { ExecutorKind } from '../jobs/options/executor-kind.ts';
 import { kindOf, takesJson } from '../jobs/options/executor-kinds.ts';
 import type { ExecutorConfig } from '../jobs/options/option-reader.ts';
 import { parseTags, tagValueFault } from '../jobs/placement.ts';
-import { type RunChange, withRunChange } from '../jobs/run.ts';
+import { RUN_CHANGE_BYTES_MAX, type RunChange, withRunChange } from '../jobs/run.ts';
 import {
   isObjectText,
   joinVariables,
@@ -26,9 +26,6 @@ import { OPERATIONS } from './operation-table.ts';
 import { FAULTS_MAX, invalid } from './problem.ts';
 
 type Wanted = Readonly<Record<string, Json>>;
-
-/** It is stored with the run, of which many are kept. */
-const CHANGE_BYTES_MAX = 64 * 1024;
 
 /** Clients of Dkron may send anything with a run, where it means nothing. */
 export function hasForeignBody({ body }: Pick<Call, 'body'>): boolean {
@@ -87,8 +84,7 @@ export function changeOf(job: Job, wanted: Wanted, written = JSON.stringify(want
   if (payload !== undefined && payload !== null && kindOf(executor)?.payload === null)
     fail('payload', payload, 'none', `the ${executor} executor takes no payload`);
   else if (payload !== undefined) config = { ...config, ...payloadOf(job, payload, written) };
-  config = withInputs(job, config, readInputs(job.inputs, inputs, faults));
-  const options = Object.keys(config).length === 0 ? {} : { executor, executorConfig: config };
+  const options = withInputs(job, config, readInputs(job.inputs, inputs, faults));
   if (faults.length === 0 && options.executorConfig !== undefined) {
     const { faults: found } = checkOptions(executor, withRunChange(job, options).executorConfig ?? {});
     faults.push(...found);
@@ -104,15 +100,18 @@ export function changeOf(job: Job, wanted: Wanted, written = JSON.stringify(want
 }
 
 /** Variables of a command, fields of the input of a function. */
-function withInputs(job: Job, config: ExecutorConfig, values: ReturnType<typeof readInputs>): ExecutorConfig {
-  if (Object.keys(values).length === 0) return config;
-  if (!takesJson(job.executor))
-    return { ...config, env: joinVariables(String(config['env'] ?? ''), writeVariables(asVariables(values))) };
-  const { input, [WRITTEN_INPUT]: written = '' } = 'input' in config ? config : (job.executorConfig ?? {});
+function withInputs({ executor, executorConfig }: Job, config: ExecutorConfig, inputs: InputValues): RunChange {
+  if (Object.keys(inputs).length === 0)
+    return Object.keys(config).length === 0 ? {} : { executor, executorConfig: config };
+  if (!takesJson(executor)) {
+    const env = joinVariables(String(config['env'] ?? ''), writeVariables(asVariables(inputs)));
+    return { executor, executorConfig: { ...config, env } };
+  }
+  if ('input' in config) return { executor, executorConfig: withRunInputs(config, inputs), supplied: { inputs } };
   return {
-    ...config,
-    [WRITTEN_INPUT]: '',
-    ...withInputFields({ input: input ?? '', [WRITTEN_INPUT]: written }, { after: values }),
+    executor,
+    executorConfig: withRunInputs(executorConfig ?? {}, inputs),
+    supplied: { inputs, isJobInput: true },
   };
 }
 
@@ -123,10 +122,10 @@ function mustBeSmall({ name }: Job, wanted: Wanted): void {
   });
   const total = sizes.reduce((sum, { bytes }) => sum + bytes, 0);
   const [largest] = sizes.sort((left, right) => right.bytes - left.bytes);
-  if (largest === undefined || total <= CHANGE_BYTES_MAX) return;
+  if (largest === undefined || total <= RUN_CHANGE_BYTES_MAX) return;
   const { field, bytes } = largest;
   const message = `has ${bytes} bytes${bytes === total ? '' : `, with the other fields ${total}`}`;
-  const allowed = `${CHANGE_BYTES_MAX} bytes for all that one run is given`;
+  const allowed = `${RUN_CHANGE_BYTES_MAX} bytes for all that one run is given`;
   throw invalid(`the run of job ${name}`, [{ field, value: null, allowed, message }]);
 }
 

@@ -113,7 +113,7 @@ function readRun(
   const { payload, inputs = null } = given;
   const wanted = { ...(payload === undefined ? {} : { payload }), ...(inputs === null ? {} : { inputs }) };
   const change = changeOf(job, wanted, membersOf(text).get('payload'));
-  mustNameNoSecret(call, context.backend.facts().level, change);
+  mustNameNoSecret(call, change);
   return {
     ...(Object.keys(change).length === 0 ? {} : { change }),
     ...(Object.keys(written).length === 0 ? {} : { terms: readTerms(written, clockIn(context, zone), job) }),

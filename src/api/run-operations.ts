@@ -5,8 +5,8 @@ import { writeInstant } from '../jobs/instant.ts';
 import { fullJob, shortJob } from '../jobs/job.ts';
 import { parseTags } from '../jobs/placement.ts';
 import { isAtLeast } from '../jobs/role.ts';
-import type { RunChange } from '../jobs/run.ts';
-import { secretNames } from '../jobs/secrets/references.ts';
+import { type RunChange, withoutSupplied } from '../jobs/run.ts';
+import { secretsOfCaller } from '../jobs/secrets/named-secrets.ts';
 import type { Intent } from '../scheduler/state/intent.ts';
 import { tooLow } from './access/authorize.ts';
 import type { Submitted } from './backend/backend.ts';
@@ -17,7 +17,6 @@ import { fault, readRunQuery } from './query.ts';
 import { unknownJob, whileWaiting, writeFinishedRun } from './read-operations.ts';
 import { changeOf, hasForeignBody, mustBeReadByAll, payloadText, readPast, readWantedChange } from './run-change.ts';
 import { readTerms, writtenTerms } from './run-terms.ts';
-import { SECRETS_LEVEL } from './secret-operations.ts';
 import { done, jobPath, requestIdOf, submit } from './write-operations.ts';
 
 export const RUNS = {
@@ -49,7 +48,7 @@ async function runJob(context: ApiContext, call: Call): Promise<Answer> {
     );
   const terms = hasTerms ? { terms: readTerms(written, clock, view.job) } : {};
   const change = changeOf(fullJob(view.job), given, payloadText(call));
-  mustNameNoSecret(call, backend.facts().level, change);
+  mustNameNoSecret(call, change);
   await mustBeReadByAll(context, change);
   const isChanged = Object.keys(change).length > 0;
   return awaitRun(
@@ -74,9 +73,9 @@ async function runAsItIs(context: ApiContext, call: Call): Promise<Answer> {
 }
 
 /** Whoever runs jobs as they are could give one the secrets of others, and read them where the job sends its payload. */
-export function mustNameNoSecret({ rights }: Call, level: number, { executor = '', executorConfig }: RunChange): void {
-  if (rights === undefined || isAtLeast(rights.role, 'operator') || level < SECRETS_LEVEL) return;
-  const [name] = secretNames(executor, executorConfig ?? {});
+export function mustNameNoSecret({ rights }: Call, change: RunChange): void {
+  if (rights === undefined || isAtLeast(rights.role, 'operator')) return;
+  const [name] = secretsOfCaller(change);
   if (name !== undefined) throw tooLow(rights, `'run' with secret:${name}`, 'operator');
 }
 
@@ -95,7 +94,7 @@ async function awaitRun(context: ApiContext, call: Call, intent: Intent, written
   const { change, scheduledAtMs } = intent.type === 'run-job' ? intent : {};
   const terms = Object.keys(written).length === 0 ? [] : [written];
   const isPlain = change === undefined && scheduledAtMs === undefined && terms.length === 0;
-  const body = isPlain ? '' : JSON.stringify([change, scheduledAtMs, ...terms]);
+  const body = isPlain ? '' : JSON.stringify([change && withoutSupplied(change), scheduledAtMs, ...terms]);
   if (!isWaiting) return runAnswer(context, done(await submit(context, call, intent, { body, again }), 'run'));
   return whileWaiting(context, async () => {
     const beganMs = clock.monotonic();

@@ -73,6 +73,7 @@ export function writeRun(view: RunView) {
     ...(view.priority === undefined ? {} : { priority: view.priority }),
     ...(view.by === undefined ? {} : { by: callerText(view.by) }),
     ...(view.stoppedBy === undefined ? {} : { stopped_by: callerText(view.stoppedBy) }),
+    ...(view.updatedBy === undefined ? {} : { updated_by: callerText(view.updatedBy) }),
   } satisfies JsonOut;
 }
 

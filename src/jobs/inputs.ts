@@ -10,6 +10,7 @@ import { VARIABLE_NAME, VARIABLE_NAMES } from './variables.ts';
 import { inputText, WRITTEN_INPUT, withInput } from './written-input.ts';
 
 type Value = string | number | boolean;
+export type InputValues = Readonly<Record<string, Value>>;
 const TYPES = ['text', 'number', 'boolean'] as const;
 
 export interface Input {
@@ -165,4 +166,13 @@ export function withInputFields(config: JsonMap, { before = {}, after = {} }: Fi
   ]);
   const text = `{${[...members].map(([name, value]) => `${JSON.stringify(name)}:${value}`).join()}}`;
   return withInput(others, JSON.parse(text) as Json, text);
+}
+
+/** The `input` of one run of a function: that of `config`, with the values of the run's inputs as fields. */
+export function withRunInputs(config: JsonMap, values: InputValues): JsonMap {
+  const { input, [WRITTEN_INPUT]: written = '' } = config;
+  return {
+    [WRITTEN_INPUT]: '',
+    ...withInputFields({ input: input ?? '', [WRITTEN_INPUT]: written }, { after: values }),
+  };
 }

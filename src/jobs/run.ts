@@ -1,3 +1,4 @@
+import type { InputValues } from './inputs.ts';
 import type { Job } from './job.ts';
 import { joinVariables, writeVariables } from './variables.ts';
 
@@ -5,6 +6,25 @@ import { joinVariables, writeVariables } from './variables.ts';
 export interface RunChange extends Partial<Pick<Job, 'executor' | 'executorConfig' | 'tags' | 'targets'>> {
   /** Name or id of the only node that may run it. Known from level 9 on. */
   readonly node?: string;
+  /** Known from level 10 on. */
+  readonly supplied?: Supplied;
+}
+
+/** What the options of a run do not show about their origin. Permission checks and updates by key need it. */
+export interface Supplied {
+  /** Of a function: the values that were given for its inputs. They are also fields of `input`. */
+  readonly inputs?: InputValues;
+  /** No payload was given: the other fields of `input` are a copy of the job's. */
+  readonly isJobInput?: true;
+  /** Identifies the limits of the token that gave the command or variables. Absent: the caller had no limits. */
+  readonly scope?: string;
+}
+
+/** Overrides are stored with each run, and many runs are kept. */
+export const RUN_CHANGE_BYTES_MAX = 64 * 1024;
+
+export function withoutSupplied({ supplied: _supplied, ...change }: RunChange): RunChange {
+  return change;
 }
 
 /** Runs of a job for which this is equal may go to the same nodes. */

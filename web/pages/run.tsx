@@ -128,7 +128,12 @@ function describe(run: WholeRun, zone: string): string {
 }
 
 /** Who stopped the run, nodes that it has left out, how far it is, and processes that hold it open. */
-function remarksOn({ stopped_by: by, left_out: leftOut, executions }: WholeRun): readonly string[] {
+function remarksOn({
+  stopped_by: by,
+  updated_by: updater,
+  left_out: leftOut,
+  executions,
+}: WholeRun): readonly string[] {
   const done = executions.flatMap(({ node_name: node, progress }) =>
     progress === undefined ? [] : [`On ${node}: ${progressText(progress)}`],
   );
@@ -136,6 +141,7 @@ function remarksOn({ stopped_by: by, left_out: leftOut, executions }: WholeRun):
     holder === undefined ? [] : [`On ${node} ${holderWords(holder)}: “Stop” ends the run`],
   );
   return [
+    ...(updater === undefined ? [] : [`Updated by ${updater}`]),
     ...(by === undefined ? [] : [`Stopped by ${by}`]),
     ...(leftOut === undefined ? [] : [capital(leftOutWords(leftOut))]),
     ...done.slice(0, REMARKS_MAX),

@@ -3,11 +3,13 @@
  * out of reach of its owners, or into that of others.
  */
 import { type CodedError, unreachable } from '../../base/errors.ts';
+import { sha256Hex } from '../../base/hash.ts';
+import { asVariables, readInputs } from '../../jobs/inputs.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
-import { configWithFields } from '../../jobs/options/shell-fields.ts';
 import { type RunChange, withRunChange } from '../../jobs/run.ts';
-import { secretNames, secretNamesIn } from '../../jobs/secrets/references.ts';
+import { secretsOfCaller, secretsOfJob } from '../../jobs/secrets/named-secrets.ts';
 import { startsBy } from '../../jobs/starts-by.ts';
+import { readVariables } from '../../jobs/variables.ts';
 import type { Intent, JobResult, WantedJob } from '../../scheduler/state/intent.ts';
 import type { TokenLimits } from '../../scheduler/state/records.ts';
 import type { JobView } from '../../scheduler/state/views.ts';
@@ -22,6 +24,8 @@ interface Judging {
   readonly refuse: (what: string, why?: string) => CodedError;
 }
 
+const SCOPE_LENGTH = 32;
+
 /** Gives the change as it may be made, or throws `forbidden`. */
 export async function judged<Wanted extends Intent>(judging: Judging, intent: Wanted): Promise<Wanted> {
   const { backend, limits, refuse } = judging;
@@ -35,8 +39,13 @@ export async function judged<Wanted extends Intent>(judging: Judging, intent: Wa
     }
     case 'run-job': {
       const stored = await ownJob(judging, intent.name);
-      if (stored !== undefined) judgeRun(judging, stored.job, intent.change);
-      return intent;
+      const { change } = intent;
+      if (stored === undefined) return intent;
+      judgeRun(judging, stored.job, change);
+      if (change === undefined || !changesCode(stored.job, change)) return intent;
+      // A later update by key must not hand this command the secrets or nodes of another caller.
+      const scope = sha256Hex(JSON.stringify([limits.secrets, limits.nodes])).slice(0, SCOPE_LENGTH);
+      return { ...intent, change: { ...change, supplied: { scope } } };
     }
     case 'run-jobs': {
       const stored = await ownJob(judging, intent.name);
@@ -81,16 +90,23 @@ export async function judged<Wanted extends Intent>(judging: Judging, intent: Wa
 /** As it is, the job runs as its owners have said, whoever begins it. */
 function judgeRun(judging: Judging, own: Job, change: RunChange = {}): void {
   const { limits, refuse } = judging;
-  const { executorConfig, tags } = change;
+  const { tags } = change;
   const job = tags === undefined ? own : { ...own, tags };
   if (!fits(limits, job)) throw refuse(`job ${job.name} on other nodes`);
-  const isOther = 'command' in (executorConfig ?? {}) || 'env' in (executorConfig ?? {});
-  if (isOther && !mayRunAs(limits, job)) throw refuse(`another command in job ${job.name}`, suWhy(limits));
+  mustNameOwnSecrets(judging, job, secretsOfCaller(change));
+  if (!changesCode(job, change)) return;
+  if (!mayRunAs(limits, job)) throw refuse(`another command in job ${job.name}`, suWhy(limits));
   // Another command can send the secrets of the job anywhere.
-  mustNameOwnSecrets(
-    judging,
-    isOther ? withRunChange(job, change) : { ...job, env: null, executorConfig: executorConfig ?? null },
-  );
+  mustNameOwnSecrets(judging, job, secretsOfJob(withRunChange(job, change)));
+}
+
+/** Whether the caller decides what runs: by a command, or by variables other than valid values for the job's inputs. */
+function changesCode({ inputs }: Job, { executorConfig }: RunChange): boolean {
+  const { command, env = '' } = executorConfig ?? {};
+  const variables = readVariables(String(env));
+  if (command !== undefined || typeof variables === 'string') return true;
+  const valid = asVariables(readInputs(inputs, variables, []));
+  return Object.entries(variables).some(([name, value]) => valid[name] !== value);
 }
 
 /** Each job of a list by itself: `left` may be put, and of the others it is said why not. */
@@ -124,7 +140,7 @@ async function judgedPut(
   const job = fullJob(wanted.job);
   if (!fits(limits, job)) throw refuse(`job ${job.name} as it is to be`);
   if (!mayRunAs(limits, job)) throw refuse(`job ${job.name} as it is to be`, suWhy(limits));
-  mustNameOwnSecrets(judging, job);
+  mustNameOwnSecrets(judging, job, secretsOfJob(job));
   const stored = await ownJob(judging, job.name);
   const heard = stored === undefined ? [] : startsBy(stored.job).subjects;
   const subject = startsBy(job).subjects.find((one) => !heard.includes(one));
@@ -145,8 +161,7 @@ async function ownJob({ backend }: Judging, name: string): Promise<JobView | und
   return (await backend.job(name))?.job;
 }
 
-function mustNameOwnSecrets({ limits, refuse }: Judging, job: Job): void {
-  const named = [...secretNames(job.executor, configWithFields(job)), ...secretNamesIn(job.webhookSecret)];
+function mustNameOwnSecrets({ limits, refuse }: Judging, job: Job, named: readonly string[]): void {
   const foreign = named.find((name) => !fitsSecret(limits, name));
   if (foreign === undefined) return;
   const { secrets = [] } = limits;

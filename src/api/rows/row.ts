@@ -125,7 +125,7 @@ export const TERMS = {
   ),
   on_same_key: param(
     oneOf(...ON_SAME_KEY),
-    'if an open run has the key: `keep` that one; `update` a delayed one with the payload of this call, if it has one; `postpone` does so too, and moves it to the `at` or `delay` of this call; `replace` it by another one. Default: `keep`',
+    'if an open run has the key: `keep` that one; `update` a delayed one with the payload, inputs and other overrides of this call, keeping the rest; `postpone` does so too, and moves it to the `at` or `delay` of this call; `replace` it by another one. Default: `keep`',
   ),
   key_for: param(upToYears, 'how long the key stays taken at least, even if its run has ended'),
 } as const satisfies Params;

@@ -67,6 +67,7 @@ const RUN_FIELDS = {
   priority: optional(whole('those with more go first among the waiting runs of the job')),
   by: optional(text('who started the run by hand, as far as the server knows')),
   stopped_by: optional(text('who stopped it')),
+  updated_by: optional(text('who last updated or postponed it by its key')),
 };
 const WHY = optional(text('the same in words: what the run waits for, or why it failed or never began'));
 export const RUN = object(RUN_FIELDS, 'Run');

@@ -1,13 +1,16 @@
 /**
  * How options, headers and variables of a job name a secret: `secret:NAME` as a whole value, `${secret:NAME}` inside a text. One more
  * `$` in front keeps either of them as text.
+ *
+ * Whether a value is a reference depends on that value alone, never on its neighbours. Permissions are checked on the values that a
+ * caller supplies, and these are later combined with values of the job and of other callers.
  */
 import type { Json } from '../field-kinds.ts';
 import { kindOf } from '../options/executor-kinds.ts';
 import { parseHeaders } from '../options/http-options.ts';
 import type { ExecutorConfig } from '../options/option-reader.ts';
 import { RECORD_NAME_PATTERN } from '../record-name.ts';
-import { readVariables, writeVariables } from '../variables.ts';
+import { isObjectText, readVariables, writeVariables } from '../variables.ts';
 
 /** Of one job: with each as long as it may be, they fit into the order for an attempt. */
 export const SECRETS_MAX = 32;
@@ -42,7 +45,9 @@ export function secretNamesIn(text: string): readonly string[] {
 /** What becomes a command line stays as it is: every user of a machine can read that. */
 export function withSecrets(executor: string, config: ExecutorConfig, fill: Fill): ExecutorConfig {
   const filled = Object.entries(config).map(([name, value]) => {
-    return [name, mentionsSecrets(value) ? fillOption(executor, name, value, fill) : value] as const;
+    // Variables are judged as decoded, because joining them with others writes them again.
+    const decoded = name === 'env' && typeof value === 'string' ? readVariables(value) : null;
+    return [name, mentionsSecrets(value, decoded) ? fillOption(executor, name, value, fill) : value] as const;
   });
   return Object.fromEntries(filled);
 }
@@ -54,7 +59,7 @@ export function isCommandLine(executor: string, option: string): boolean {
 function fillOption(executor: string, name: string, value: Json, fill: Fill): Json {
   const option = optionOf(executor, name);
   if (option?.isCommandLine === true) return value;
-  if (typeof value !== 'string') return fillJson(value, fill);
+  if (typeof value !== 'string') return mapTexts(value, (text) => fillText(text, fill));
   if (option?.type === 'base64') {
     const only = WHOLE.exec(value.trim())?.[2];
     return only === undefined ? value : Buffer.from(fill(only)).toString('base64');
@@ -70,17 +75,21 @@ function optionOf(executor: string, name: string) {
   return Object.hasOwn(options, name) ? options[name] : undefined;
 }
 
-function fillJson(value: Json, fill: Fill): Json {
-  if (typeof value === 'string') return fillText(value, fill);
+function mapTexts(value: Json, change: (text: string) => string): Json {
+  if (typeof value === 'string') return change(value);
   if (value === null || typeof value !== 'object') return value;
-  if (Array.isArray(value)) return value.map((item) => fillJson(item, fill));
-  return Object.fromEntries(Object.entries(value).map(([name, own]) => [name, fillJson(own, fill)]));
+  if (Array.isArray(value)) return value.map((item) => mapTexts(item, change));
+  return Object.fromEntries(Object.entries(value).map(([name, own]) => [name, mapTexts(own, change)]));
 }
 
 /** By name, since a value may hold what stands between two variables. Undefined: the text cannot be read. */
 function fillVariables(text: string, fill: Fill): string | undefined {
   const variables = readVariables(text);
-  if (typeof variables === 'string') return undefined;
+  if (typeof variables === 'string') {
+    if (isObjectText(text)) return undefined;
+    // A secret holds whole pairs, as in `${secret:variables},A=1`. The other values are still resolved one by one.
+    return text.replace(PAIR, (_all, name: string = '', value: string) => name + fillText(value, fill));
+  }
   return writeVariables(
     Object.fromEntries(Object.entries(variables).map(([name, own]) => [name, fillText(own, fill)])),
   );
@@ -97,6 +106,8 @@ export function fillText(text: string, fill: Fill): string {
   if (only !== undefined) return dollars === '' ? fill(only) : text.replace('$', '');
   if (isJsonText(text)) {
     return text.replace(JSON_STRING, (token) => {
+      // As in `mentionsSecrets`: `\u0073ecret:NAME` is text, whatever else the option contains.
+      if (!token.includes('secret:')) return token;
       const own = JSON.parse(token) as string;
       const filled = fillText(own, fill);
       return filled === own ? token : JSON.stringify(filled);
@@ -144,4 +155,5 @@ export function misnamedSecrets(executor: string, config: ExecutorConfig): reado
 const WHOLE = new RegExp(`^(\\$*)secret:(${RECORD_NAME_PATTERN})$`);
 /** Without the look back each sign of a long row would begin a search to its end. */
 const INSIDE = new RegExp(`(?<!\\$)(\\$+)\\{secret:(${RECORD_NAME_PATTERN})\\}`, 'g');
+const PAIR = /(?<=^|,)(\s*\w+=)?([^,]*)/g;
 const JSON_STRING = /"[^"\\]*(?:\\.[^"\\]*)*"/g;

@@ -3,6 +3,7 @@ import { noSuch } from '../../base/errors.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { neededInputs } from '../../jobs/inputs.ts';
 import type { Job } from '../../jobs/job.ts';
+import { mergeRunChange } from '../../jobs/merge-run-change.ts';
 import { CAUSE, type RunChange } from '../../jobs/run.ts';
 import { type RunTerms, termsFor } from '../../jobs/run-terms.ts';
 import { startsBy } from '../../jobs/starts-by.ts';
@@ -13,7 +14,7 @@ import { addToBatch, newBatch } from './batches.ts';
 import type { Command } from './command.ts';
 import { putOff } from './delayed-runs.ts';
 import { isAtLevel } from './feature-level.ts';
-import type { RunOutcome } from './intent.ts';
+import type { Refusal, RunOutcome } from './intent.ts';
 import { isInPlace, setApart } from './made-up.ts';
 import { secretsFrom } from './put-level.ts';
 import { jobView, runView } from './reader.ts';
@@ -88,6 +89,7 @@ function submitRun(applying: Applying, row: JobRow, asked: Asked): RunOutcome {
   const beginsMs = terms.atMs ?? loggedMs + (terms.delayMs ?? 0);
   const known = terms.key === undefined ? undefined : runWithKey(applying, row.uid, terms.key);
   const shared = known && share(applying, known, change, { terms, beginsMs });
+  if (shared !== undefined && 'type' in shared) return shared;
   // An event that shares a run is none that came twice.
   if (shared !== undefined) return { type: 'run', run: shared, ...(isEvent ? {} : { isRepeated: true }) };
 
@@ -134,16 +136,26 @@ function share(
   known: RunRow | RunView,
   change: RunChange | undefined,
   { terms: { onSameKey = 'keep' }, beginsMs }: Wanted,
-): RunView | undefined {
-  const { state } = applying;
+): RunView | Refusal | undefined {
+  const { state, signature } = applying;
   const run = 'type' in known ? known : undefined;
   if (onSameKey === 'keep') return run === undefined ? (known as RunView) : runView(run);
   // What has begun has read its payload.
   if (onSameKey === 'replace' || run?.state !== 'delayed') return undefined;
+  const isMerging = isAtLevel(state, 10);
+  const merged =
+    isMerging && change !== undefined && run.change !== undefined ? mergeRunChange(run.change, change) : change;
+  if (typeof merged === 'string') {
+    const message = `run ${run.id} cannot be updated: ${merged}; use on_same_key replace instead`;
+    return { type: 'refused', code: 'conflict', message };
+  }
   // One that waits for its turn keeps its place.
-  if (onSameKey === 'postpone' && run.beginsMs !== NEVER_MS) putOff(applying, run, beginsMs);
-  const news = change === undefined ? {} : { change, ...secretsFrom(state, change) };
-  return runView(patchRun(state, ...partsOfRun(run.id), news));
+  const isPostponed = onSameKey === 'postpone' && run.beginsMs !== NEVER_MS;
+  if (isPostponed) putOff(applying, run, beginsMs);
+  const news = merged === undefined ? {} : { change: merged, ...secretsFrom(state, merged) };
+  const isUpdated = isMerging && (isPostponed || merged !== undefined);
+  const updater = isUpdated && signature.by !== undefined ? { updatedBy: signature.by } : {};
+  return runView(patchRun(state, ...partsOfRun(run.id), { ...news, ...updater }));
 }
 
 function makeRun(applying: Applying, row: JobRow, asked: Asked, { terms, beginsMs, isQueued }: Wanted): RunRow {

@@ -114,6 +114,7 @@ export function runView(row: RunRow): RunView {
     ...(change === undefined ? {} : { change }),
     ...(by === undefined ? {} : { by }),
     ...(stoppedBy === undefined ? {} : { stoppedBy }),
+    ...(row.updatedBy === undefined ? {} : { updatedBy: row.updatedBy }),
     ...(holds === undefined ? {} : { holds }),
     ...(parents === undefined ? {} : { parents }),
     ...(needsSinceMs === undefined ? {} : { needsSinceMs }),

@@ -9,7 +9,7 @@
 import { sha256Hex } from '../../base/hash.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { jobAtLevel } from '../../jobs/job.ts';
-import { isFinished } from '../../jobs/run.ts';
+import { isFinished, type RunChange, withoutSupplied } from '../../jobs/run.ts';
 import { type Applying, jobRow } from './applying.ts';
 import { isAtLevel } from './feature-level.ts';
 import type {
@@ -65,7 +65,14 @@ export function knownToAll(state: State, given: Submission): Submission {
   });
   if (intent.type === 'put-job') return { ...submission, intent: known(intent) };
   if (intent.type === 'put-jobs') return { ...submission, intent: { ...intent, jobs: intent.jobs.map(known) } };
+  if (isAtLevel(state, 10)) return submission;
+  if (intent.type === 'run-job') return { ...submission, intent: belowLevel10(intent) };
+  if (intent.type === 'run-jobs') return { ...submission, intent: { ...intent, runs: intent.runs.map(belowLevel10) } };
   return submission;
+}
+
+function belowLevel10<Run extends { readonly change?: RunChange }>(run: Run): Run {
+  return run.change === undefined ? run : { ...run, change: withoutSupplied(run.change) };
 }
 
 /** The empty text is part of what released builds hash: their answers count after an upgrade. */

@@ -158,6 +158,8 @@ export interface RunRow extends Signed {
   readonly isStopped?: true;
   /** Absent: another run of its job took its place, or a call below level 7. */
   readonly stoppedBy?: Caller;
+  /** The last caller who updated or postponed the run by its key. Known from level 10 on. */
+  readonly updatedBy?: Caller;
   /** Of a backfill that is counted in `fills` of its time; known from level 7 on. */
   readonly isFilling?: true;
   /** Of a run that its parent has triggered: the first instant of its fire. Known from level 7 on. */

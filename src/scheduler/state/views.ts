@@ -74,6 +74,7 @@ export interface RunView extends Signed {
   /** It needs ends of its parents from then on. */
   readonly needsSinceMs?: number;
   readonly stoppedBy?: Caller;
+  readonly updatedBy?: Caller;
   /** Of a run that was delayed. */
   readonly beginsMs?: number;
   readonly key?: string;

@@ -1,0 +1,81 @@
+/** The HTTP API in front of a real state machine, for tests that follow a caller's overrides to the executor. */
+import assert from 'node:assert/strict';
+import { hashOfToken } from '../../src/api/access/token-text.ts';
+import { executeItem } from '../../src/dispatcher/orders.ts';
+import { openSecrets } from '../../src/executors/secrets/open-secrets.ts';
+import { executionIdOf } from '../../src/jobs/ids.ts';
+import type { ExecutorConfig } from '../../src/jobs/options/option-reader.ts';
+import type { Role } from '../../src/jobs/role.ts';
+import { readVariables, type Variables } from '../../src/jobs/variables.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { jobView } from '../../src/scheduler/state/reader.ts';
+import type { TokenLimits } from '../../src/scheduler/state/records.ts';
+import { Machine, MINUTE_MS } from '../scheduler/machine.ts';
+import { NOW_MS } from './fake-backend.ts';
+import { at, type Reply, setup } from './http-door.ts';
+
+const TOKENS = {
+  admin: { role: 'admin' },
+  runner: { role: 'runner' },
+  'scoped-runner': { role: 'runner', limits: { jobs: ['job'] } },
+  'scoped-operator': { role: 'operator', limits: { jobs: ['job'], secrets: ['own'] } },
+} as const satisfies Record<string, { role: Role; limits?: TokenLimits }>;
+
+export type TokenName = keyof typeof TOKENS;
+
+export interface Overrides {
+  readonly machine: Machine;
+  ask(token: TokenName, method: string, url: string, body?: unknown): Promise<Reply>;
+  /** Stores a manual job with the name `job`. */
+  put(fields: object, token?: TokenName): Promise<Reply>;
+  /** Enqueues a delayed run. */
+  run(token: TokenName, fields: object): Promise<Reply>;
+  /** Starts the run of a reply, and returns the options that its executor gets. Secret `x` has the value `value-of-x`. */
+  configOf(reply: Reply): ExecutorConfig;
+}
+
+export function overrides(level: number = KNOWN_LEVEL): Overrides {
+  const machine = new Machine();
+  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
+  const node = machine.node('n1', { knownLevel: level });
+  for (const name of ['own', 'other'])
+    machine.submit({ type: 'set-record', kind: 'secret', name, value: { sealed: `value-of-${name}` } });
+  const { call, backend } = setup();
+  backend.level = level;
+  backend.knownServers = { known: [], waiting: [], level: { featureLevel: level } };
+  const textOf = (name: string): string => `carillon_${String(Object.keys(TOKENS).indexOf(name)).repeat(64)}`;
+  for (const [name, rights] of Object.entries(TOKENS)) {
+    const value = { hash: hashOfToken(textOf(name)) ?? '', ...rights };
+    backend.records.set(name, { type: 'record', name, value, createdMs: NOW_MS, modifiedMs: NOW_MS });
+  }
+  backend.submit = async ({ intent, by }) => {
+    machine.caller = by === undefined ? {} : { by };
+    const result = machine.submit(intent);
+    const uid = machine.uid('job');
+    if (uid !== undefined) backend.stored.set('job', jobView(machine.state, machine.job(uid)));
+    return result;
+  };
+  const ask: Overrides['ask'] = (token, method, url, body) =>
+    call(method, url, body, { authorization: `Bearer ${textOf(token)}` });
+  return {
+    machine,
+    ask,
+    put: (fields, token = 'admin') => ask(token, 'POST', '/v1/jobs', { name: 'job', schedule: '@manually', ...fields }),
+    run: (token, fields) => ask(token, 'POST', '/v1/jobs/job/run', { delay: '1m', ...fields }),
+    configOf(reply) {
+      assert.equal(reply.status, 202, reply.text);
+      const run = String(at(reply.json, 'run.id'));
+      machine.nowMs += MINUTE_MS;
+      machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: [run] });
+      machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets: [node] }] });
+      const item = executeItem(machine.state, executionIdOf(run, 0, 1));
+      const opened = item && openSecrets(item, { open: (_name, sealed) => sealed });
+      assert.ok(typeof opened === 'object', JSON.stringify(opened));
+      return opened.config;
+    },
+  };
+}
+
+export function variablesOf({ env = '' }: ExecutorConfig): Variables | string {
+  return readVariables(String(env));
+}
