@@ -55,6 +55,8 @@ export interface ApiContext {
   readonly refused: (refusal: Refusal) => void;
   /** Throws `forbidden` if the caller's token is not for the job as it is to be. Absent: it is for all. */
   readonly mayPut?: (wanted: WantedJob) => Promise<unknown>;
+  /** Ends a wait with `unauthorized` when the caller's token is revoked or expires. Absent: the caller has no such token. */
+  readonly unlessRevoked?: <Value>(waiting: Promise<Value>) => Promise<Value>;
   /** Absent: this server has no key for secrets. */
   readonly secrets?: SecretKey;
   /** Ends this node in good order, once its open calls are answered. */

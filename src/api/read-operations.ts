@@ -89,17 +89,18 @@ async function getRun(context: ApiContext, call: Call): Promise<Answer> {
 }
 
 /** So many calls wait for runs at most, over all doors. */
-export async function whileWaiting<Value>({ waiting }: ApiContext, wait: () => Promise<Value>): Promise<Value> {
+export async function whileWaiting<Value>(context: ApiContext, wait: () => Promise<Value>): Promise<Value> {
+  const { waiting, unlessRevoked } = context;
   if (waiting.count >= waiting.countMax) {
     const advice = 'ask without waiting, or try again';
     throw new CodedError('overloaded', `${waiting.countMax} calls wait for runs already: ${advice}`);
   }
   waiting.count += 1;
-  try {
-    return await wait();
-  } finally {
+  // A wait that a revocation has abandoned counts until it ends.
+  const waited = wait().finally(() => {
     waiting.count -= 1;
-  }
+  });
+  return unlessRevoked?.(waited) ?? waited;
 }
 
 async function listAllRuns(context: ApiContext, call: Call): Promise<Answer> {

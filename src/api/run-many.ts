@@ -11,6 +11,7 @@ import { pause } from '../base/system-clock.ts';
 import { decodeText } from '../base/text.ts';
 import { isJsonMap } from '../jobs/field-kinds.ts';
 import { fullJob, type Json } from '../jobs/job.ts';
+import { repeatKey } from '../jobs/repeat-key.ts';
 import { isFinished } from '../jobs/run.ts';
 import { missingParents } from '../jobs/starts-by.ts';
 import { COMMAND_ITEMS_MAX } from '../scheduler/state/command.ts';
@@ -233,7 +234,7 @@ function againOf({ run: { id, change, concurrencyKey, priority, scheduledAtMs } 
     ...(change === undefined ? {} : { change }),
     terms: {
       delayMs: 0,
-      key: `again ${id}`,
+      key: repeatKey(id),
       keyForMs: ONCE_MS,
       ...(concurrencyKey === undefined ? {} : { concurrencyKey }),
       ...(priority === undefined ? {} : { priority }),

@@ -2,6 +2,7 @@
 import { CATCH_UP_WINDOW_MS } from '../jobs/catch-up.ts';
 import type { WallClock } from '../jobs/instant.ts';
 import type { Job, Json } from '../jobs/job.ts';
+import { storedKey } from '../jobs/repeat-key.ts';
 import type { RunTerms } from '../jobs/run-terms.ts';
 import { readToCome } from './past-time.ts';
 import { fault, readFields } from './query.ts';
@@ -38,7 +39,7 @@ export function readTerms(wanted: Wanted, clock: WallClock, { key: ownKey }: Pic
     // What has just passed begins at once, since clocks differ.
     ...(at === undefined ? {} : { atMs: readToCome('at', at, clock, CATCH_UP_WINDOW_MS) }),
     ...(delayMs === undefined ? {} : { delayMs }),
-    ...(key === undefined ? {} : { key }),
+    ...(key === undefined ? {} : { key: storedKey(key) }),
     ...(keyForMs === undefined ? {} : { keyForMs }),
     ...(onSameKey === undefined ? {} : { onSameKey }),
     ...(concurrencyKey === undefined ? {} : { concurrencyKey }),

@@ -5,6 +5,7 @@ import { callerText } from '../jobs/caller.ts';
 import type { ExecutionState } from '../jobs/execution.ts';
 import { writeInstant } from '../jobs/instant.ts';
 import { tagsOfNode } from '../jobs/placement.ts';
+import { shownKey } from '../jobs/repeat-key.ts';
 import { isFinished, nameOfCause } from '../jobs/run.ts';
 import type { WorkProgress } from '../jobs/work-progress.ts';
 import type { Arrival } from '../scheduler/state/arrivals.ts';
@@ -68,7 +69,7 @@ export function writeRun(view: RunView) {
       : { left_out: { ...view.leftOut, reason: 'overlap' } }),
     ...(view.parents === undefined ? {} : { parents: view.parents.map(writeArrival) }),
     ...(view.beginsMs === undefined ? {} : { begins_at: writeInstant(view.beginsMs) }),
-    ...(view.key === undefined ? {} : { key: view.key }),
+    ...(view.key === undefined ? {} : { key: shownKey(view.key) }),
     ...(view.concurrencyKey === undefined ? {} : { concurrency_key: view.concurrencyKey }),
     ...(view.priority === undefined ? {} : { priority: view.priority }),
     ...(view.by === undefined ? {} : { by: callerText(view.by) }),

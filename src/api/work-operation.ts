@@ -9,15 +9,20 @@ import { writeInstant } from '../jobs/instant.ts';
 import type { Json } from '../jobs/job.ts';
 import { readSaidRetry, SAID_RETRY } from '../jobs/retry.ts';
 import { progressOf } from '../jobs/work-progress.ts';
-import type { Answer, ApiContext, Call } from './call.ts';
+import type { Answer, ApiContext, Call, WorkerPort } from './call.ts';
 import { type JsonOut, parseJson, shorten, shortenValue, WrittenJson } from './json-text.ts';
-import { invalid } from './problem.ts';
+import { FAULTS_MAX, invalid } from './problem.ts';
 import { readResult } from './views-json.ts';
 
 const JOBS_MAX = 100;
 const SLOTS_MAX = 1_000;
 const RUNS_MAX = 2 * SLOTS_MAX;
 const WAIT_MS_MAX = 10_000;
+const TAGS_MAX = 100;
+/** Names and values together. Tags are stored in the replicated state. */
+const TAGS_BYTES_MAX = 8 * 1024;
+/** Of `place` and `execution`, which the server has issued. */
+const ID_LENGTH_MAX = 200;
 
 export async function doWork(context: ApiContext, { body }: Call): Promise<Answer> {
   const { workers, backend } = context;
@@ -32,7 +37,30 @@ export async function doWork(context: ApiContext, { body }: Call): Promise<Answe
     const advice = `put it with the executor worker, so that programs do its work`;
     throw new CodedError('conflict', `job ${name} has the executor ${job.executor}: ${advice}`);
   }
-  return { status: 200, headers: {}, body: writeAnswer(await workers.call(call)) };
+  return { status: 200, headers: {}, body: writeAnswer(await awaitWork(context, workers, call)) };
+}
+
+/** The caller may lose its token, or the token may lose a job, while the call waits. */
+async function awaitWork(
+  { backend, unlessRevoked }: ApiContext,
+  workers: WorkerPort,
+  call: WorkerCall,
+): Promise<WorkerAnswer> {
+  const waiting = workers.call(call);
+  if (unlessRevoked === undefined) return waiting;
+  try {
+    const answer = await unlessRevoked(waiting);
+    // Throws for a job that is no longer one of the token's.
+    for (const job of new Set(answer.start.map((task) => task.job))) await backend.jobToRun(job, false);
+    return answer;
+  } catch (error) {
+    if (error instanceof CodedError && (error.code === 'unauthorized' || error.code === 'forbidden')) {
+      // Otherwise runs would be assigned to the worker, and be lost, until its silence is noticed.
+      const runs = call.runs.map((run) => ({ ...run, output: '' }));
+      await workers.call({ ...call, runs, waitMs: 0, isLeaving: true }).catch(() => {});
+    }
+    throw error;
+  }
 }
 
 type Document = Readonly<Record<string, Json>>;
@@ -55,19 +83,20 @@ export function readWorkerCall(value: Json, written = JSON.stringify(value)): Wo
     wrong('slots', slots, `a whole number from 1 to ${SLOTS_MAX}`);
   const tags = document['tags'] ?? {};
   const tagTexts = isJsonMap(tags) ? textsIn(Object.values(tags)) : undefined;
-  if (tagTexts === undefined || tagTexts.length > JOBS_MAX) wrong('tags', tags, 'an object of texts');
+  const tagBytes = Buffer.byteLength([...Object.keys(documentOf(tags)), ...(tagTexts ?? [])].join(''));
+  if (tagTexts === undefined || tagTexts.length > TAGS_MAX || tagBytes > TAGS_BYTES_MAX)
+    wrong('tags', tags, `an object of at most ${TAGS_MAX} texts, with ${TAGS_BYTES_MAX} bytes in all`);
   const waitMs = typeof wait === 'string' ? (parseDuration(wait) ?? -1) : -1;
   if (waitMs < 0 || waitMs > WAIT_MS_MAX) wrong('wait', wait, 'a duration from 0s to 10s');
   const list = Array.isArray(runs) ? (runs as readonly Json[]) : undefined;
   if (list === undefined || list.length > RUNS_MAX) wrong('runs', runs, `a list of at most ${RUNS_MAX} attempts`);
   // A program with attempts has had an answer. Without its place no server could tell which attempts it has never begun.
-  if (typeof place !== 'string' && (place !== null || (list ?? []).length > 0))
-    wrong('place', place, '`place` of the last answer');
+  if (!isId(place) && (place !== null || (list ?? []).length > 0)) wrong('place', place, '`place` of the last answer');
   const texts = partsOf(membersOf(written).get('runs') ?? '');
   const read = (list ?? [])
     .slice(0, RUNS_MAX)
     .map((run, index) => readRun(documentOf(run), texts[index] ?? '', `runs[${index}]`, wrong));
-  if (faults.length > 0) throw invalid('the call of a worker', faults);
+  if (faults.length > 0) throw invalid('the call of a worker', faults.slice(0, FAULTS_MAX));
   return {
     worker: worker as string,
     name: name as string,
@@ -87,7 +116,7 @@ function readRun(
   field: string,
   wrong: (field: string, found: Json | undefined, allowed: string) => void,
 ): WorkerRun {
-  if (typeof execution !== 'string') wrong(`${field}.execution`, execution, 'the attempt');
+  if (!isId(execution)) wrong(`${field}.execution`, execution, 'the attempt');
   if (typeof output !== 'string') wrong(`${field}.output`, output, 'a text');
   const { percent, text } = documentOf(progress);
   return {
@@ -112,6 +141,10 @@ function readEnd(
     error: error === null ? null : String(error) || 'failed',
     ...(retryInMs === undefined ? {} : { retryInMs }),
   };
+}
+
+function isId(value: Json | undefined): boolean {
+  return typeof value === 'string' && value.length <= ID_LENGTH_MAX;
 }
 
 function documentOf(value: Json | undefined): Document {

@@ -24,7 +24,9 @@ export function mergeRunChange(waiting: RunChange, update: RunChange): RunChange
   const { executorConfig, supplied } = takesJson(executor ?? '')
     ? mergeInput(earlier, update)
     : mergeOptions(earlier, update);
-  if (bytesOf(executor, executorConfig) > Math.max(RUN_CHANGE_BYTES_MAX, bytesOf(executor, update.executorConfig)))
+  if (
+    bytesOf(executor, executorConfig) > Math.max(RUN_CHANGE_BYTES_MAX, bytesOf(executor, update.executorConfig ?? {}))
+  )
     return `its overrides would exceed ${RUN_CHANGE_BYTES_MAX} bytes`;
   return {
     ...placement,
@@ -70,8 +72,8 @@ function mergeInput(waiting: RunChange, update: RunChange): Merged {
   return { executorConfig: withRunInputs(config, inputs), supplied: { ...base.supplied, inputs } };
 }
 
-function bytesOf(executor = '', config: ExecutorConfig = {}): number {
-  const payload = kindOf(executor)?.payload;
+function bytesOf(executor: string | undefined, config: ExecutorConfig): number {
+  const payload = kindOf(executor ?? '')?.payload;
   return Object.entries(config).reduce((sum, [name, value]) => {
     if (name === WRITTEN_INPUT) return sum;
     const text = typeof value === 'string' ? value : JSON.stringify(value);

@@ -18,6 +18,12 @@ export function nameableExecutors(node: HasExecutors): readonly string[] {
   return executorsOf(node).filter((executor) => !executor.startsWith(workFor('')));
 }
 
+/** Empty for a node that is no worker. */
+export function jobsOfWorker(node: HasExecutors): readonly string[] {
+  const prefix = workFor('');
+  return executorsOf(node).flatMap((executor) => (executor.startsWith(prefix) ? [executor.slice(prefix.length)] : []));
+}
+
 /** For lists of nodes, where the others say nothing. */
 export function moreExecutors(executors: readonly string[]): readonly string[] {
   return executors.filter((executor) => !FIRST_EXECUTORS.includes(executor));

@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { listRuns } from '../../src/api/backend/list-runs.ts';
 import { perform } from '../../src/api/operations.ts';
 import type { Submission } from '../../src/scheduler/state/intent.ts';
 import { FakeBackend, fakeContext, jobView, operationOf, runView } from './fake-backend.ts';
 import { at, setup } from './http-door.ts';
+import { diskOf } from './machine-disk.ts';
+import { overrides } from './run-overrides.ts';
 
 test('no run is repeated if a filter of the call would be ignored', async () => {
   const { call, backend } = setup();
@@ -88,4 +91,31 @@ test('a time that was missed for its parents is repeated only when they have end
 
   assert.deepEqual([early, backend.submissions.length, at(json, 'items.0.of')], [0, 1, run.id]);
   assert.match(String(at(json, 'items.0.problem.detail')), /^the run waited for load, .*: carillon job run a$/);
+});
+
+test("a caller's key that looks like the key of a repeat neither prevents nor replaces the repeat", async () => {
+  const api = overrides();
+  api.backend.allRuns = async (filter) => {
+    const page = await listRuns(diskOf(api.machine), filter);
+    return page && { ...page, index: 0 };
+  };
+  await api.put({ command: 'true' });
+  const first = await api.run('runner', {});
+  const failed = String(at(first.json, 'run.id'));
+  api.configOf(first);
+  api.machine.finish(`${failed}-0-1`, 'failed');
+  const keys = [`again ${failed}`, `'again ${failed}`];
+  for (const key of keys) await api.run('runner', { key });
+
+  const repeat = await api.ask('admin', 'POST', '/v1/runs/again');
+  await api.run('runner', { key: keys[0], on_same_key: 'replace' });
+  const second = await api.ask('admin', 'POST', '/v1/runs/again');
+
+  const id = String(at(repeat.json, 'items.0.id'));
+  assert.deepEqual([at(repeat.json, 'items.0.repeated'), api.machine.run(id)?.state], [undefined, 'pending']);
+  assert.deepEqual([at(second.json, 'items.0.id'), at(second.json, 'items.0.repeated')], [id, true]);
+  for (const key of keys) {
+    const listed = await api.ask('runner', 'GET', `/v1/runs?state=delayed&key=${encodeURIComponent(key)}`);
+    assert.deepEqual([at(listed.json, 'items.length'), at(listed.json, 'items.0.key')], [1, key]);
+  }
 });

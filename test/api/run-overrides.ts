@@ -11,7 +11,7 @@ import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import { jobView } from '../../src/scheduler/state/reader.ts';
 import type { TokenLimits } from '../../src/scheduler/state/records.ts';
 import { Machine, MINUTE_MS } from '../scheduler/machine.ts';
-import { NOW_MS } from './fake-backend.ts';
+import { type FakeBackend, NOW_MS } from './fake-backend.ts';
 import { at, type Reply, setup } from './http-door.ts';
 
 const TOKENS = {
@@ -25,6 +25,7 @@ export type TokenName = keyof typeof TOKENS;
 
 export interface Overrides {
   readonly machine: Machine;
+  readonly backend: FakeBackend;
   ask(token: TokenName, method: string, url: string, body?: unknown): Promise<Reply>;
   /** Stores a manual job with the name `job`. */
   put(fields: object, token?: TokenName): Promise<Reply>;
@@ -59,6 +60,7 @@ export function overrides(level: number = KNOWN_LEVEL): Overrides {
     call(method, url, body, { authorization: `Bearer ${textOf(token)}` });
   return {
     machine,
+    backend,
     ask,
     put: (fields, token = 'admin') => ask(token, 'POST', '/v1/jobs', { name: 'job', schedule: '@manually', ...fields }),
     run: (token, fields) => ask(token, 'POST', '/v1/jobs/job/run', { delay: '1m', ...fields }),

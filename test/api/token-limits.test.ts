@@ -3,9 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fitsPattern } from '../../src/api/access/limits.ts';
 import { hashOfToken } from '../../src/api/access/token-text.ts';
+import type { Backend } from '../../src/api/backend/backend.ts';
 import { API } from '../../src/api/operations.ts';
 import { fullJob, type ShortJob } from '../../src/jobs/job.ts';
 import type { TokenLimits } from '../../src/scheduler/state/records.ts';
+import type { JobView } from '../../src/scheduler/state/views.ts';
 import { executionView, type FakeBackend, jobView, NOW_MS, runView } from './fake-backend.ts';
 import { at, type Reply, type Setup, setup } from './http-door.ts';
 
@@ -268,4 +270,57 @@ test('a token that only runs jobs gives none of them a secret', async () => {
 
   assert.deepEqual([text.status, secret.status], [200, 403]);
   assert.match(String(at(secret.json, 'detail')), /'run' with secret:db-app needs the role operator/);
+});
+
+test("the node list shows a worker's jobs only to the tokens for them", async () => {
+  const { ask, backend } = limited(OF_DB);
+  const executors = ['backup-a', 'deleted', ...FOREIGN].map((name) => `worker ${name}`);
+  backend.nodeItems = backend.nodeItems.map((node) => ({ ...node, executors: ['shell', ...executors] }));
+
+  const [members, leader] = [await ask('GET', '/v1/members'), await ask('GET', '/v1/leader')];
+
+  assert.deepEqual(at(members.json, '0.executors'), ['shell', 'worker backup-a']);
+  assert.deepEqual(at(leader.json, 'executors'), ['shell', 'worker backup-a']);
+});
+
+test("an id does not reveal the name of another team's job, even after the job was deleted", async () => {
+  const { ask, backend } = limited({ labels: { team: 'web' } });
+  const counts = { runs: 1, succeeded: 1, failed: 0, cancelled: 0, missed: 0, isWhole: true, endedMs: NOW_MS };
+  const batch: Backend['batch'] = async (job) => ({
+    type: 'batch',
+    job: `backup-${job}`,
+    createdMs: NOW_MS,
+    ...counts,
+  });
+  const run = runView('r', { job: 'backup-a' });
+  backend.finished.set(run.id, { run, executions: [], job: null });
+  const urls = ['/v1/batches/a', '/v1/runs/r', '/v1/runs/r/logs'];
+  const versions = await backend.versions('backup-web');
+  Object.assign(backend, { batch });
+
+  const replies = await Promise.all(urls.map((url) => ask('GET', url)));
+  backend.stored.clear();
+  replies.push(...(await Promise.all(urls.map((url) => ask('GET', url)))));
+  backend.versions = async () => versions;
+  const own = await ask('GET', '/v1/batches/web');
+
+  for (const { status, text } of replies) assert.deepEqual([status, text.includes('backup-a')], [403, false], text);
+  assert.equal(at(own.json, 'job'), 'backup-web');
+});
+
+test("a job's dependents of other teams are not named", async () => {
+  const { ask, backend } = limited(OF_DB);
+  store(backend, { name: 'backup-b', metadata: OWN.metadata, tags: OWN.tags });
+  const parent = { ...(backend.stored.get('backup-a') as JobView), dependentJobs: ['backup-b', ...FOREIGN] };
+  backend.stored.set('backup-a', parent);
+
+  const [one, list] = [await ask('GET', '/v1/jobs/backup-a'), await ask('GET', '/v1/jobs')];
+  const run = await ask('POST', '/v1/jobs/backup-a/run');
+  const message = "job 'backup-a' is the parent of 'report': delete its children first";
+  backend.answer = { type: 'refused', code: 'conflict', message };
+  const deleted = await ask('DELETE', '/v1/jobs/backup-a');
+
+  const shown = [at(one.json, 'dependent_jobs'), at(list.json, '0.dependent_jobs'), at(run.json, 'dependent_jobs')];
+  assert.deepEqual(shown, Array(3).fill(['backup-b']));
+  assert.match(String(at(deleted.json, 'detail')), /is the parent of a job that this token cannot see/);
 });

@@ -69,3 +69,17 @@ test('the result of a worker keeps numbers that JavaScript would round', async (
     [undefined, result],
   );
 });
+
+test('the strings that a server keeps for a worker are bounded', () => {
+  const long = 'x'.repeat(500_000);
+  const calls = [
+    ['tags', { tags: { gpu: long } }],
+    ['tags', { tags: { [long]: 'yes' } }],
+    ['place', { place: long }],
+    ['execution', { place: 's.1', runs: [{ execution: long }] }],
+  ] as const;
+
+  for (const [field, call] of calls)
+    assert.throws(() => readWorkerCall({ ...CALL, ...call }), { code: 'invalid', message: new RegExp(field) });
+  assert.equal(readWorkerCall({ ...CALL, tags: { a: 'x'.repeat(8_191) } }).tags['a']?.length, 8_191);
+});

@@ -18,11 +18,11 @@ import { isJsonObject, parseJson } from '../json-text.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { readFields } from '../query.ts';
 import { plain } from '../query-kinds.ts';
-import { hasExpired, identify, type Rights, withToken } from './identify.ts';
+import { identify, type Rights, withToken } from './identify.ts';
 import { limitedBackend } from './limited-backend.ts';
 import { judged } from './limited-writes.ts';
 import { limitWords } from './limits.ts';
-import type { Token } from './tokens.ts';
+import { checkedChunks, isValid, unlessRevoked } from './still-valid.ts';
 
 export interface Admitted {
   readonly context: ApiContext;
@@ -43,10 +43,12 @@ export async function admit(context: ApiContext, door: Door, operation: Operatio
   const lack = lackOf(rights, operation, call);
   if (lack !== null) throw noted(lack);
   const { token } = rights;
-  const limits = token?.value.limits;
-  if (limits === undefined) return { context, call };
+  if (token === undefined) return { context, call };
+  const watched: ApiContext = { ...context, unlessRevoked: (waiting) => unlessRevoked(context, token, waiting) };
+  const { limits } = token.value;
+  if (limits === undefined) return { context: watched, call };
   const forbid = (what: string, why = `it is for ${limitWords(limits)}`): CodedError =>
-    noted(forbidden(`'${operation.name}': token ${token?.name} may not touch ${what}: ${why}`));
+    noted(forbidden(`'${operation.name}': token ${token.name} may not touch ${what}: ${why}`));
   const { messages } = context;
   const backend = limitedBackend(context.backend, limits, forbid);
   const judging = { backend, limits, refuse: forbid };
@@ -55,7 +57,7 @@ export async function admit(context: ApiContext, door: Door, operation: Operatio
   return {
     call,
     context: {
-      ...context,
+      ...watched,
       backend,
       ...(isPutting ? { mayPut: (wanted) => judged(judging, { type: 'put-job', ...wanted }) } : {}),
       messages: {
@@ -108,20 +110,18 @@ function callerOf({ token, hasToken }: Rights): string {
 }
 
 /** Events end soon after their token: each answer shows a sign of life every few seconds. */
-export function whileValid({ access, clock }: ApiContext, { rights }: Call, answer: Answer): Answer {
-  const { events } = answer;
+export function whileValid(context: ApiContext, { rights }: Call, answer: Answer): Answer {
+  const { events, file } = answer;
   const token = rights?.token;
-  if (events === undefined || token === undefined) return answer;
+  if (token === undefined) return answer;
+  if (file !== undefined) return { ...answer, file: checkedChunks(context, token, file) };
+  if (events === undefined) return answer;
   const next = events.next.bind(events);
   events.next = async (): Promise<IteratorResult<AnswerEvent>> => {
     const result = await next();
-    if (result.done === true || (await isValid(access.tokens, token, clock.now()))) return result;
+    if (result.done === true || (await isValid(context, token))) return result;
     await events.return(undefined);
     return { done: true, value: undefined };
   };
   return answer;
-}
-
-async function isValid(tokens: ApiContext['access']['tokens'], token: Token, nowMs: number): Promise<boolean> {
-  return !hasExpired(token, nowMs) && (await tokens.look(token.value.hash)) !== undefined;
 }

@@ -74,6 +74,11 @@ const UNKNOWN: Stranger = {
   advice: `this cluster does not know the token, which may have been revoked: ${ANOTHER}`,
 };
 
+/** For a request whose token was valid when it arrived. */
+export function invalidAdvice(token: Token, nowMs: number): string {
+  return (hasExpired(token, nowMs) ? expired(token) : UNKNOWN).advice;
+}
+
 function expired({ name, value: { expiresMs = 0 } }: Token): Stranger {
   const at = writeInstant(expiresMs);
   return { reason: `its token ${name} has expired`, advice: `token ${name} expired at ${at}: ${ANOTHER}` };

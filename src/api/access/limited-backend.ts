@@ -4,6 +4,7 @@
  * shows.
  */
 import type { CodedError } from '../../base/errors.ts';
+import { jobsOfWorker, nameableExecutors, workFor } from '../../jobs/node-executors.ts';
 import type { JobResult, Submission } from '../../scheduler/state/intent.ts';
 import type { TokenLimits } from '../../scheduler/state/records.ts';
 import { type Changes, isNothing, joinChanges, NOTHING_CHANGED } from '../../scheduler/storage/changes.ts';
@@ -12,6 +13,7 @@ import type { ChangeListener } from '../backend/change-feed.ts';
 import type { JobMark } from '../backend/list-jobs.ts';
 import { judged, judgedList } from './limited-writes.ts';
 import { fits, fitsPattern, fitsSecret } from './limits.ts';
+import { withOwnChildren } from './own-children.ts';
 
 export function limitedBackend(
   whole: Backend,
@@ -32,6 +34,11 @@ export function limitedBackend(
     if (found !== undefined) mustBeOwn(found.job.job);
     return found;
   };
+  /** For what is found by an id, such as a run or a batch: the refusal must not tell the name of the job. */
+  const mustBelong = (mark: JobMark, what: string): void => {
+    if (!own.fits(mark)) throw refuse(`job *** (of ${what})`);
+  };
+  const { view, submitted } = withOwnChildren((names) => ownNames(whole, own.fits, names));
   const ofOwn =
     <Rest extends readonly unknown[], Answer>(read: (name: string, ...rest: Rest) => Promise<Answer>) =>
     async (name: string, ...rest: Rest): Promise<Answer> => {
@@ -44,17 +51,23 @@ export function limitedBackend(
     return items.filter((item) => names.has(jobOf(item)));
   };
   const backend: Backend = {
-    job,
+    async job(name) {
+      const found = await job(name);
+      return found && { ...found, job: await view(found.job) };
+    },
     async jobToRun(name, isNewest) {
       mustBeNamed(name);
       const found = await whole.jobToRun(name, isNewest);
       if (found !== undefined) mustBeOwn(found.job);
       return found;
     },
-    jobs: (filter) => whole.jobs({ ...filter, ...own }),
+    async jobs(filter) {
+      const page = await whole.jobs({ ...filter, ...own });
+      return { ...page, items: await Promise.all(page.items.map(view)) };
+    },
     async run(run) {
       const found = await whole.run(run);
-      if (found !== undefined) await job(found.run.job);
+      if (found !== undefined) mustBelong(await lastVersion(whole, found.run.job), `run ${found.run.id}`);
       return found;
     },
     async allRuns(filter) {
@@ -85,8 +98,9 @@ export function limitedBackend(
       const { intent } = submission;
       // What this server has may be older than the job that is to be changed.
       await whole.catchUp();
-      if (intent.type === 'put-jobs') return putOwn(submission, intent.jobs);
-      return whole.submit({ ...submission, intent: await judged({ backend, limits, refuse }, intent) }, waitMs);
+      if (intent.type === 'put-jobs') return submitted(await putOwn(submission, intent.jobs));
+      const allowed = await judged({ backend, limits, refuse }, intent);
+      return submitted(await whole.submit({ ...submission, intent: allowed }, waitMs));
     },
     async membership(request) {
       if (request.type !== 'status') throw refuse('the servers');
@@ -118,13 +132,23 @@ export function limitedBackend(
     subjects: async () => new Map(),
     async batch(id) {
       const found = await whole.batch(id);
-      if (found !== undefined) await job(found.job);
+      if (found !== undefined) mustBelong(await lastVersion(whole, found.job), `batch ${id}`);
       return found;
     },
     async untilEnded(run, waitMs) {
       const found = await whole.untilEnded(run, waitMs);
-      if (found !== undefined) mustBeOwn(found.job.job);
+      if (found !== undefined) mustBelong(found.job.job, `run ${found.run.id}`);
       return found;
+    },
+    async members() {
+      const page = await whole.members();
+      // A worker has an executor for each of its jobs.
+      const names = await ownNames(whole, own.fits, [...new Set(page.items.flatMap(jobsOfWorker))]);
+      const items = page.items.map((node) => {
+        const jobs = jobsOfWorker(node).filter((name) => names.has(name));
+        return { ...node, executors: [...nameableExecutors(node), ...jobs.map(workFor)] };
+      });
+      return { ...page, items };
     },
     // Who asks for these has read the run before.
     output: (execution, bytesMax, search) => whole.output(execution, bytesMax, search),
@@ -135,7 +159,6 @@ export function limitedBackend(
     limits: () => whole.limits(),
     schedules: whole.schedules,
     calendars: () => whole.calendars(),
-    members: () => whole.members(),
     servers: () => whole.servers(),
     get isConfirmed() {
       return whole.isConfirmed;
@@ -164,6 +187,12 @@ export function limitedBackend(
 }
 
 const MESSAGES_MAX = 1_000;
+
+/** The job as it is, or as it was when it was deleted. Only its name is left once its versions are gone. */
+async function lastVersion(whole: Backend, name: string): Promise<JobMark> {
+  const found = (await whole.job(name))?.job ?? (await whole.versions(name)).versions[0];
+  return found?.job ?? { name, metadata: null, tags: null };
+}
 
 /** Those of the names that are of the token's jobs. Jobs that are no more are left out. */
 async function ownNames(

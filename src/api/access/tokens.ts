@@ -18,6 +18,8 @@ export class Tokens {
   #reading: Promise<void> | null = null;
   #asking: Promise<void> = Promise.resolve();
   #next: Promise<void> | null = null;
+  /** One for each waiting request, with the hash of its token. */
+  readonly #watchers = new Map<() => void, string>();
 
   constructor(backend: Source) {
     this.#backend = backend;
@@ -49,6 +51,19 @@ export class Tokens {
     return this.#byHash.get(hash);
   }
 
+  /** Calls `onRevoked` when this server learns that the token is gone. Returns a function that stops watching. */
+  watch(hash: string, onRevoked: () => void): () => void {
+    this.#watchers.set(onRevoked, hash);
+    if (this.#isStale) this.#readForWatchers();
+    else if (!this.#byHash.has(hash)) onRevoked();
+    return () => void this.#watchers.delete(onRevoked);
+  }
+
+  /** After a failed read the tokens stay stale, and the check at the end of each wait reads them again. */
+  #readForWatchers(): void {
+    if (this.#watchers.size > 0) this.#read().catch(() => {});
+  }
+
   /** After a change by this server, whose client may rely on it at once. */
   async renew(): Promise<void> {
     this.#isStale = true;
@@ -63,6 +78,7 @@ export class Tokens {
         // Another state may have taken the place of this one, and be readable a moment later.
         const isOther = jobs === 'all' && nodes && cluster;
         if (isOther || (cluster && this.#backend.recordsIndex() !== this.#index)) this.#isStale = true;
+        if (this.#isStale) this.#readForWatchers();
       });
     }
     // A reading that is under way may have missed the change.
@@ -80,6 +96,7 @@ export class Tokens {
       .then(
         (tokens) => {
           this.#byHash = new Map(tokens.map((token) => [token.value.hash, token]));
+          for (const [onRevoked, hash] of this.#watchers) if (!this.#byHash.has(hash)) onRevoked();
         },
         (error: unknown) => {
           this.#isStale = true;

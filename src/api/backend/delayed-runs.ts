@@ -1,5 +1,7 @@
 /** Runs that begin later, the next one first. */
+
 import { hashKey, partsOfRun } from '../../jobs/ids.ts';
+import { storedKey } from '../../jobs/repeat-key.ts';
 import { isBatch } from '../../scheduler/state/batches.ts';
 import { keys, padded } from '../../scheduler/state/row-keys.ts';
 import type { NameRow, RunRow } from '../../scheduler/state/rows.ts';
@@ -54,11 +56,13 @@ export async function* delayedRunsWithKey(
   after: RunPlace | null,
 ): AsyncIterable<FoundDelayed> {
   const places: RunPlace[] = [];
-  const hash = hashKey(key);
+  const hashes = [...new Set([key, storedKey(key)])].map(hashKey);
   const look = (own: string) => {
-    const row = reader.get<RunKeyRow>(keys.key(own, hash));
-    const run = row && reader.get<RunRow>(keys.run(own, row.run));
-    if (run?.state === 'delayed') places.push(placeOf(run));
+    for (const hash of hashes) {
+      const row = reader.get<RunKeyRow>(keys.key(own, hash));
+      const run = row && reader.get<RunRow>(keys.run(own, row.run));
+      if (run?.state === 'delayed') places.push(placeOf(run));
+    }
   };
   if (uid === null) await reader.each<NameRow>('name/', 'name0', (row) => look(row.uid));
   else look(uid);

@@ -2,9 +2,11 @@
  * The runs of all jobs as one list: what waits or runs, then what has ended, each newest first. Ended runs are found by an index in
  * the order of their end; those of one job by the list of that job, which has them in the same order.
  */
+
 import { pause } from '../../base/system-clock.ts';
 import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
 import { tellingAttempt } from '../../jobs/outcome-words.ts';
+import { shownKey } from '../../jobs/repeat-key.ts';
 import { isFinished, type RunState } from '../../jobs/run.ts';
 import { executionsOf, runView } from '../../scheduler/state/reader.ts';
 import { decodeRow } from '../../scheduler/state/row-bytes.ts';
@@ -251,6 +253,7 @@ async function withNextTry(reader: DiskReader, { item, isIdle }: Looked): Promis
   return nextMs === null ? item : { ...item, nextTryMs: nextMs };
 }
 
-function matches({ item: { run, nodes } }: Looked, { states, node, key = run.key }: RunFilter): boolean {
-  return (states === null || states.includes(run.state)) && (node === null || nodes.includes(node)) && run.key === key;
+function matches({ item: { run, nodes } }: Looked, { states, node, key }: RunFilter): boolean {
+  const hasKey = key === undefined || (run.key !== undefined && shownKey(run.key) === key);
+  return (states === null || states.includes(run.state)) && (node === null || nodes.includes(node)) && hasKey;
 }

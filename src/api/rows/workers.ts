@@ -35,7 +35,7 @@ export const WORKER_CALL = object(
     jobs: listOf(text(), 'the names of the jobs whose work it does'),
     name: optional(text('how people know it; default: `worker`')),
     slots: optional(whole('how many attempts it has at a time; default: 1')),
-    tags: optional(mapOf(text(), 'by which jobs choose it, as they choose nodes')),
+    tags: optional(mapOf(text(), 'by which jobs choose it, as they choose nodes; at most 100, with 8 KiB in all')),
     place: optional(orNull(text('`place` of the last answer; a call with `runs` needs it'))),
     runs: optional(listOf(RUN_OF_WORKER, 'all attempts that it has, and those whose end no answer has confirmed')),
     wait: optional(text('how long the answer may take if there is nothing to do, at most and by default `10s`')),

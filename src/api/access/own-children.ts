@@ -1,0 +1,48 @@
+/** Another team's job can depend on a job of a limited token. The token is not shown its name. */
+import type { JobView } from '../../scheduler/state/views.ts';
+import type { Failed, Submitted } from '../backend/backend.ts';
+
+interface OwnChildren {
+  readonly view: (job: JobView) => Promise<JobView>;
+  readonly submitted: (result: Submitted | Failed) => Promise<Submitted | Failed>;
+}
+
+/** In the refusal to delete a parent. */
+const CHILD = /(?<=is the parent of )'([^']*)'/;
+
+/** `ownNames` returns those of the names that belong to the token's jobs. */
+export function withOwnChildren(ownNames: (names: readonly string[]) => Promise<ReadonlySet<string>>): OwnChildren {
+  const view: OwnChildren['view'] = async (job) => {
+    if (job.dependentJobs.length === 0) return job;
+    const own = await ownNames(job.dependentJobs);
+    return { ...job, dependentJobs: job.dependentJobs.filter((name) => own.has(name)) };
+  };
+  const inResult = async <Result extends { readonly job: JobView }>(result: Result): Promise<Result> => ({
+    ...result,
+    job: await view(result.job),
+  });
+  const submitted: OwnChildren['submitted'] = async (result) => {
+    switch (result.type) {
+      case 'job':
+        return inResult(result);
+      case 'jobs':
+        return {
+          ...result,
+          jobs: await Promise.all(result.jobs.map(async (one) => (one.type === 'job' ? inResult(one) : one))),
+        };
+      case 'run': {
+        const { finished } = result;
+        const ended = finished?.job ? { finished: { ...finished, job: await view(finished.job) } } : {};
+        return { ...(await inResult(result)), ...ended };
+      }
+      case 'refused': {
+        const child = CHILD.exec(result.message)?.[1];
+        if (child === undefined || (await ownNames([child])).has(child)) return result;
+        return { ...result, message: result.message.replace(CHILD, 'a job that this token cannot see') };
+      }
+      default:
+        return result;
+    }
+  };
+  return { view, submitted };
+}
