@@ -10,7 +10,7 @@ import type { ExecutorKind } from '../jobs/options/executor-kind.ts';
 import { kindOf, takesJson } from '../jobs/options/executor-kinds.ts';
 import type { ExecutorConfig } from '../jobs/options/option-reader.ts';
 import { parseTags, tagValueFault } from '../jobs/placement.ts';
-import { RUN_CHANGE_BYTES_MAX, type RunChange, withRunChange } from '../jobs/run.ts';
+import { RUN_CHANGE_BYTES_MAX, type RunChange, type SuppliedChange, withRunChange } from '../jobs/run.ts';
 import {
   isObjectText,
   joinVariables,
@@ -100,7 +100,7 @@ export function changeOf(job: Job, wanted: Wanted, written = JSON.stringify(want
 }
 
 /** Variables of a command, fields of the input of a function. */
-function withInputs({ executor, executorConfig }: Job, config: ExecutorConfig, inputs: InputValues): RunChange {
+function withInputs({ executor, executorConfig }: Job, config: ExecutorConfig, inputs: InputValues): SuppliedChange {
   if (Object.keys(inputs).length === 0)
     return Object.keys(config).length === 0 ? {} : { executor, executorConfig: config };
   if (!takesJson(executor)) {

@@ -6,6 +6,10 @@ import { joinVariables, writeVariables } from './variables.ts';
 export interface RunChange extends Partial<Pick<Job, 'executor' | 'executorConfig' | 'tags' | 'targets'>> {
   /** Name or id of the only node that may run it. Known from level 9 on. */
   readonly node?: string;
+}
+
+/** A `RunChange` as the API creates it and the state stores it. */
+export interface SuppliedChange extends RunChange {
   /** Known from level 10 on. */
   readonly supplied?: Supplied;
 }
@@ -23,7 +27,7 @@ export interface Supplied {
 /** Overrides are stored with each run, and many runs are kept. */
 export const RUN_CHANGE_BYTES_MAX = 64 * 1024;
 
-export function withoutSupplied({ supplied: _supplied, ...change }: RunChange): RunChange {
+export function withoutSupplied({ supplied: _supplied, ...change }: SuppliedChange): RunChange {
   return change;
 }
 
