@@ -85,7 +85,7 @@ test('a limited token gives valid inputs, and no other variables, to a job with 
     await api.run('scoped-operator', { inputs: { city: 'Paris' } }),
     await api.run('scoped-operator', { inputs: { pw: 'secret:other' } }),
     await api.run('scoped-operator', { env: { city: 'Oslo' } }),
-    await api.run('scoped-operator', { env: { BASH_ENV: '/tmp/x' } }),
+    await api.run('scoped-operator', { env: { BASH_ENV: 'evil.sh' } }),
   ];
 
   assert.deepEqual(
