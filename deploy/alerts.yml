@@ -159,6 +159,24 @@ groups:
           description: "The log of the servers says which one is wrong."
           runbook: docs/operations.md#a-wrong-state
 
+      - alert: CarillonJobQuarantined
+        expr: max by (job, cluster_name) (carillon_quarantined_jobs * on (job, instance) group_left (cluster_name) carillon_cluster_info) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} jobs of {{ $labels.cluster_name }} are quarantined"
+          description: "They start no runs until they are released. `carillon run failures` lists them."
+          runbook: docs/troubleshooting.md#a-job-is-quarantined
+
+      - alert: CarillonInternalError
+        expr: max by (job, cluster_name) (increase(carillon_internal_errors_total[10m]) * on (job, instance) group_left (cluster_name) carillon_cluster_info) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "The scheduler of {{ $labels.cluster_name }} hit an internal error"
+          description: "The change was rolled back. The server log has the stack trace."
+          runbook: docs/troubleshooting.md#a-job-is-quarantined
+
       - alert: CarillonServerRemoved
         expr: sum by (job, cluster_name) (increase(carillon_servers_removed_total[1h]) * on (job, instance) group_left (cluster_name) carillon_cluster_info) > 0
         labels:

@@ -9,6 +9,7 @@ export const ACTS = {
   disable: 'operator',
   pause: 'operator',
   resume: 'operator',
+  unquarantine: 'operator',
   take: 'runner',
   run: 'runner',
   'run-stop': 'runner',

@@ -52,6 +52,7 @@ export async function explainTime(context: ApiContext, call: Call): Promise<Answ
       inTheWay,
       isMadeUp ? '; a backfill has made up for it since' : '',
       askedMs === null ? stateNow(asked, time) : '',
+      quarantineText(asked),
       await heldRun(context, call.name),
       await waitingRun(context, { job: call.name, words, told: run?.run.id }),
     ].join(''),
@@ -64,6 +65,12 @@ export async function explainTime(context: ApiContext, call: Call): Promise<Answ
 }
 
 const TIMELESS: ReadonlySet<string> = new Set(['@manually', '@reboot']);
+
+function quarantineText(asked: Asked): string {
+  const { quarantine } = asked.view;
+  if (quarantine === undefined) return '';
+  return `; the job has been quarantined since an internal error at ${onClock(asked, quarantine.sinceMs)}, and starts no runs until carillon job unquarantine releases it`;
+}
 
 function hasTimes(job: Job): boolean {
   return startsBy(job).isScheduled && !TIMELESS.has(job.schedule);

@@ -6,7 +6,7 @@ import { fullJob } from '../jobs/job.ts';
 import { JOB_FIELDS } from '../jobs/job-fields.ts';
 import { isOver } from '../jobs/pause.ts';
 import { WRITTEN_INPUT } from '../jobs/written-input.ts';
-import type { Taken } from '../scheduler/state/status-row.ts';
+import type { Quarantine, Taken } from '../scheduler/state/status-row.ts';
 import type { JobView, MissView, PauseView } from '../scheduler/state/views.ts';
 import type { Answer } from './call.ts';
 import type { JsonOut } from './json-text.ts';
@@ -47,6 +47,7 @@ export const READ_ONLY_FIELDS: readonly string[] = [
   'warnings',
   'by',
   'taken',
+  'quarantine',
   'waiting_since',
   'webhook',
 ];
@@ -66,7 +67,8 @@ const isAlwaysShown = ({ level = 1 }: Field<unknown>): boolean => level <= ALWAY
  */
 const SHOWN = FIELDS.flatMap(([, field]) => (isAlwaysShown(field) ? [field.json] : []));
 const NAMES = new Set(['id', ...SHOWN, ...READ_ONLY_FIELDS]);
-for (const name of ['run', 'warnings', 'taken', 'by', 'waiting_since', 'arrived', 'webhook']) NAMES.delete(name);
+for (const name of ['run', 'warnings', 'taken', 'quarantine', 'by', 'waiting_since', 'arrived', 'webhook'])
+  NAMES.delete(name);
 const BLANK = JSON.parse(`{${[...NAMES].map((name) => `"${name}":null`).join()}}`) as JobJson;
 
 /** `nowMs`: a pause that is over by then is none. */
@@ -99,6 +101,7 @@ export function writeJob(view: JobView, nowMs: number): JobJson {
   if (view.arrived !== undefined) shown['arrived'] = view.arrived.map(writeArrival);
   if (view.by !== undefined) shown['by'] = callerText(view.by);
   if (view.taken !== undefined && view.taken.untilMs > nowMs) shown['taken'] = writeTaken(view.taken);
+  if (view.quarantine !== undefined) shown['quarantine'] = writeQuarantine(view.quarantine);
   if (view.waitingSinceMs !== undefined) shown['waiting_since'] = writeInstantOrNull(view.waitingSinceMs);
   if (job.webhookSecret !== '') shown['webhook'] = `/v1/hooks/${encodeURIComponent(job.name)}`;
   return shown;
@@ -110,6 +113,10 @@ function writeTaken({ sinceMs, untilMs, by }: Taken): JobJson {
     until: writeInstant(untilMs),
     ...(by === undefined ? {} : { by: callerText(by) }),
   };
+}
+
+function writeQuarantine({ sinceMs, index, commands }: Quarantine): JobJson {
+  return { since: writeInstant(sinceMs), index, commands };
 }
 
 /** What came after the first release, and says nothing with this value. */

@@ -46,7 +46,15 @@ function readFailuresQuery(query: Query, clock: WallClock): FailureFilter {
 
 function writeFailures(item: JobFailures, reason: string, nowMs: number): JsonOut {
   const { view, run, execution, failed, missed, isLasting, lastMs, missReason, countedFromMs, intervalMs } = item;
-  const { displayname = '', next = null, paused = null, disabled = false, zone = '', taken } = writeJob(view, nowMs);
+  const {
+    displayname = '',
+    next = null,
+    paused = null,
+    disabled = false,
+    zone = '',
+    taken,
+    quarantine,
+  } = writeJob(view, nowMs);
   return {
     job: view.job.name,
     ...{ displayname, zone, failed, missed },
@@ -61,6 +69,7 @@ function writeFailures(item: JobFailures, reason: string, nowMs: number): JsonOu
     interval_ms: Math.round(intervalMs),
     ...{ next, paused, disabled },
     ...(taken === undefined ? {} : { taken }),
+    ...(quarantine === undefined ? {} : { quarantine }),
   };
 }
 

@@ -29,6 +29,7 @@ export const WRITES = {
   pause: pauseJobs,
   resume: (context: ApiContext, call: Call) => setPause(context, call, { of: readPauseQuery(call).of, pause: null }),
   take: takeJob,
+  unquarantine: unquarantineJob,
   'node-drain': (context: ApiContext, call: Call) => setDrained(context, call, 'drain-node'),
   'node-undrain': (context: ApiContext, call: Call) => setDrained(context, call, 'undrain-node'),
   limits: listLimits,
@@ -114,6 +115,11 @@ async function takeJob(context: ApiContext, call: Call): Promise<Answer> {
   // The time that a repeat comes to is another one.
   const intent = { type: 'take-job', name: call.name, untilMs } as const;
   const { job } = done(await submit(context, call, intent, { body: JSON.stringify(call.query) }), 'job');
+  return changed(context, call, job);
+}
+
+async function unquarantineJob(context: ApiContext, call: Call): Promise<Answer> {
+  const { job } = done(await submit(context, call, { type: 'unquarantine-job', name: call.name }), 'job');
   return changed(context, call, job);
 }
 

@@ -76,6 +76,14 @@ export const METRICS: Readonly<Record<string, MetricRow>> = {
     'Results that came for executions which nobody knew any more.',
     'results for executions that were closed or deleted. A few after a crash are normal',
   ),
+  carillon_internal_errors_total: counter(
+    'Internal errors of the scheduler that were contained.',
+    'changes that were rolled back because of a bug in Carillon. The log has the stack trace',
+  ),
+  carillon_quarantined_jobs: gauge(
+    'Jobs that are quarantined after an internal error.',
+    'jobs that start no runs until `carillon job unquarantine` releases them',
+  ),
   carillon_job_status: {
     ...gauge(
       'How the last run of a job ended; always 1.',

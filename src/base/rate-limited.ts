@@ -4,16 +4,16 @@ import type { Clock } from './time.ts';
 const MINUTE_MS = 60_000;
 
 /**
- * A log whose warnings are at most so many a minute; the first one of the next minute says how many were left out.
- * The other levels pass.
+ * Limits the lines of one level to `perMinute`; the first line of the next minute reports how many were omitted. The other levels pass.
  */
-export function rateLimited(log: Log, clock: Clock, perMinute: number): Log {
-  return limit(log, { clock, perMinute, sinceMs: Number.NEGATIVE_INFINITY, count: 0, omitted: 0 });
+export function rateLimited(log: Log, clock: Clock, perMinute: number, level: Window['level'] = 'warn'): Log {
+  return limit(log, { clock, perMinute, level, sinceMs: Number.NEGATIVE_INFINITY, count: 0, omitted: 0 });
 }
 
 interface Window {
   readonly clock: Clock;
   readonly perMinute: number;
+  readonly level: 'warn' | 'error';
   sinceMs: number;
   count: number;
   omitted: number;
@@ -25,12 +25,13 @@ function limit(log: Log, window: Window): Log {
     debug: (message, fields) => log.debug(message, fields),
     info: (message, fields) => log.info(message, fields),
     error: (message, fields) => log.error(message, fields),
-    warn: (message, fields) => warn(log, window, message, fields),
+    warn: (message, fields) => log.warn(message, fields),
+    [window.level]: (message: string, fields?: LogFields) => write(log, window, message, fields),
     with: (fields) => limit(log.with(fields), window),
   };
 }
 
-function warn(log: Log, window: Window, message: string, fields: LogFields | undefined): void {
+function write(log: Log, window: Window, message: string, fields: LogFields | undefined): void {
   const nowMs = window.clock.monotonic();
   if (nowMs - window.sinceMs >= MINUTE_MS) {
     window.sinceMs = nowMs;
@@ -43,5 +44,5 @@ function warn(log: Log, window: Window, message: string, fields: LogFields | und
   window.count += 1;
   const omitted = window.omitted === 0 ? {} : { omitted: window.omitted };
   window.omitted = 0;
-  log.warn(message, { ...fields, ...omitted });
+  log[window.level](message, { ...fields, ...omitted });
 }

@@ -141,6 +141,9 @@ export class Dispatcher implements Dispatching<FromNode> {
         this.#outgoing.acknowledge(node, event.execution);
         return this.#flushSoon();
       }
+      case 'finish-deferred':
+        // Not acknowledged, so the node sends it again.
+        return void this.#finishes.applied(event.execution);
       case 'children-started':
         return this.#flushSoon();
       case 'session-opened':

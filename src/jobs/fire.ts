@@ -2,7 +2,15 @@
 export type FireOutcome = 'open' | 'ran' | 'skipped' | 'missed';
 
 export const SKIP_REASONS = ['overlap', 'stopped', 'paused', 'disabled', 'not-yet', 'calendar', 'expired'] as const;
-export const MISS_REASONS = ['window-passed', 'no-target', 'limit', 'shed', 'restored', 'parents'] as const;
+export const MISS_REASONS = [
+  'window-passed',
+  'no-target',
+  'limit',
+  'shed',
+  'restored',
+  'parents',
+  'quarantined',
+] as const;
 
 export type SkipReason = (typeof SKIP_REASONS)[number];
 export type MissReason = (typeof MISS_REASONS)[number];

@@ -71,8 +71,7 @@ export function uidFromKey(key: string): string | undefined {
 }
 
 /**
- * By schedule (`s`) the key is the nominal time in ms. Otherwise it is a text of any length, which is hashed: the
- * request id (`h`, `b`, `e`), the parent's run id (`p`).
+ * For a scheduled run (`s`) the key is the scheduled time in ms. For other runs it is a text of any length, which is hashed.
  */
 export function runIdOf(uid: string, cause: typeof CAUSE.schedule, nominalMs: number): string;
 export function runIdOf(uid: string, cause: Exclude<Cause, typeof CAUSE.schedule>, key: string): string;
@@ -117,6 +116,11 @@ export function parseExecutionId(text: string): ExecutionIdParts | undefined {
   const attempt = decimal(match[3] as string, ORDINAL_MAX);
   if (ordinal === undefined || attempt === undefined || attempt < 1) return undefined;
   return parseRunId(run) === undefined ? undefined : { run, ordinal, attempt };
+}
+
+export function uidOfExecution(text: string): string | undefined {
+  const run = parseExecutionId(text)?.run;
+  return run === undefined ? undefined : partsOfRun(run)[0];
 }
 
 /** 26 characters base 32 (RFC 4648, lower case) of SHA-256 over the text: 130 bits. */

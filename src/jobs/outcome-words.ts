@@ -17,6 +17,7 @@ export const FIRE_WORDS: Readonly<Record<FireReason, string>> = {
   parents: 'another job that it waits for (after) had not ended as it should in time',
   'no-target': 'no node had a free slot for it in time (start_within)',
   restored: 'it was due after the backup that the cluster was restored from, or its run was waiting then',
+  quarantined: 'the job was quarantined after an internal error',
   shed: 'too many runs were waiting already, or the disks were nearly full',
 };
 

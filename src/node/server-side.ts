@@ -183,7 +183,7 @@ export class ServerSide {
       leaderCheck(reader, leader, hearing),
       { name: 'not-draining', isOk: !isDraining, detail: isDraining ? 'the node is about to stop' : '' },
       logCheck(this.progress?.isDiskHanging === true),
-      stateCheck(reader),
+      stateCheck(reader, platform.clock.now()),
       sessionCheck(reader, self, config.slots),
       roomCheck(reader, room.shortage),
       // Without a leader its check names the servers that are not heard.

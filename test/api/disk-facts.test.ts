@@ -53,7 +53,7 @@ test('a server that has a leader warns of those that it does not hear, and says 
 test('a server without a state is not ready, and one that takes a backup is, and says that nothing runs', () => {
   const withMeta = (meta: MetaRow | undefined) => {
     const get = () => (meta === undefined ? undefined : encodeRow(meta));
-    return stateCheck(new DiskReader(() => ({ get }) as unknown as Storage));
+    return stateCheck(new DiskReader(() => ({ get }) as unknown as Storage), Date.UTC(2026, 0, 1));
   };
   const begun = { ...EMPTY_META, appliedIndex: 1 };
   const restoring = withMeta({ ...begun, restoring: { backup: 'b1', after: '', rows: 0 } });

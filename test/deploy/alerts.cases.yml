@@ -253,6 +253,10 @@ tests:
         values: 0+1x80
       - series: 'carillon_servers_removed_total{job="carillon", instance="s1:8080"}'
         values: 0+1x80
+      - series: 'carillon_quarantined_jobs{job="carillon", instance="s1:8080"}'
+        values: 1x80
+      - series: 'carillon_internal_errors_total{job="carillon", instance="s1:8080"}'
+        values: 0+1x80
       - series: 'carillon_outbox_entries{job="carillon", instance="s1:8080"}'
         values: 4000x80
       - series: 'carillon_backup_late_seconds{job="carillon", instance="s1:8080"}'
@@ -340,6 +344,10 @@ tests:
           - labels: '{alertname="CarillonSlotsFull"}'
             value: 1
           - labels: '{alertname="CarillonStateDiffers"}'
+            value: 1
+          - labels: '{alertname="CarillonJobQuarantined"}'
+            value: 1
+          - labels: '{alertname="CarillonInternalError"}'
             value: 1
           - labels: '{alertname="CarillonThreadStuck"}'
             value: 1

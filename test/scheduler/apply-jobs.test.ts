@@ -414,7 +414,7 @@ test('an unknown command, version or place in the log is never skipped', () => {
   const machine = new Machine();
   const unknown = { type: 'frobnicate', nowMs: NOON_MS } as unknown as Command;
 
-  assert.throws(() => machine.apply(unknown), /unreachable/);
+  assert.throws(() => machine.apply(unknown), /unknown type 'frobnicate'/);
   assert.throws(() => decodeCommand(Buffer.from('[3,{"type":"purge"}]')), { code: 'newer-directory' });
   assert.throws(() => apply(new Machine().state, { index: 2, term: 1 }, null), /hole/);
 });

@@ -15,6 +15,7 @@ function applying(machine: Machine): Applying {
   const { state, nowMs: loggedMs } = machine;
   return {
     state,
+    command: 'fire',
     index: state.meta.appliedIndex,
     loggedMs,
     events: [],

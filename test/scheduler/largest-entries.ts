@@ -67,6 +67,10 @@ export const LARGEST: Entries = {
     family(machine);
     return completed(machine, { type: 'take-job', name: 'parent', untilMs: machine.nowMs + MINUTE_MS });
   },
+  'unquarantine-job': (machine) => {
+    family(machine);
+    return completed(machine, { type: 'unquarantine-job', name: 'parent' });
+  },
   'set-limit': (machine) => {
     many(100, (place) => machine.submit({ type: 'set-limit', name: `limit-${place}`, units: 1 }));
     return completed(machine, { type: 'set-limit', name: 'limit-7', units: 2 });

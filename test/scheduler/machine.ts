@@ -94,6 +94,7 @@ export class Machine {
   events: readonly StateEvent[] = [];
   /** Of the calls that follow. */
   caller: Signed = {};
+  expectsFailures = false;
   #requests = 0;
   readonly #random: Random;
 
@@ -112,7 +113,14 @@ export class Machine {
   replayNext(): readonly StateEvent[] {
     const index = this.state.meta.appliedIndex + 1;
     this.events = apply(this.state, { index, term: 1 }, decodeCommand(this.log[index - 1] as Uint8Array));
+    this.checkFailures(this.events);
     return this.events;
+  }
+
+  /** Containment must not hide a bug from a test. */
+  checkFailures(events: readonly StateEvent[]): void {
+    for (const event of events)
+      if (event.type === 'apply-failed' && !this.expectsFailures) throw new Error(event.stack);
   }
 
   /** The process dies and starts again: what was not durable is lost or kept, the log is replayed. */

@@ -158,6 +158,7 @@ export class Server {
         onConfiguration: () => {},
         onNoted: () => {},
         onApplied: (_, events) => {
+          machine.checkFailures(events);
           this.events.push(...events);
           this.onApplied();
         },

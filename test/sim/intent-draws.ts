@@ -143,6 +143,12 @@ const INTENTS: IntentDraws = {
       return { type: 'take-job', name: drawName(random), untilMs };
     },
   },
+  /** No job is quarantined here, since a contained failure fails the seed: the release must change nothing. */
+  'unquarantine-job': {
+    weight: 1,
+    level: 10,
+    draw: ({ random }) => ({ type: 'unquarantine-job', name: drawName(random) }),
+  },
   /** Runs go on while their limit is gone, and count when it is back. */
   'set-limit': {
     weight: 3,

@@ -309,6 +309,10 @@ export class World {
         },
         onApplied: (state, entry, events) => {
           this.damage.applied(node, entry.index);
+          this.guard(() => {
+            for (const event of events)
+              if (event.type === 'apply-failed') throw new Error(`apply failed: ${event.stack}`);
+          });
           this.guard(() => this.costs.applied(node, state, entry, events));
           this.costs.free(() =>
             this.guard(() => {

@@ -14,6 +14,7 @@ import { Durations } from '../parts/durations.tsx';
 import { History } from '../parts/history.tsx';
 import { JobActions } from '../parts/job-actions.tsx';
 import { NoSuchJob } from '../parts/no-jobs.tsx';
+import { quarantineText, ReleaseButton } from '../parts/quarantine.tsx';
 import { ScoreCard } from '../parts/score-card.tsx';
 import { Versions } from '../parts/versions.tsx';
 import { WhatItDoes } from '../parts/what-it-does.tsx';
@@ -62,6 +63,11 @@ export function JobPage({ name }: { readonly name: string }) {
     <>
       <Head title={job.displayname === '' ? name : job.displayname} tab={name} actions={<JobActions job={job} />}>
         {job.displayname !== '' && <p className="mono soft">{name}</p>}
+        {job.quarantine !== undefined && (
+          <p role="alert">
+            <b>Quarantined.</b> {quarantineText(job.quarantine, zone)} <ReleaseButton job={name} />
+          </p>
+        )}
         {isScheduled && <When job={job} preview={preview} delayed={delayed.data?.body.items[0]} />}
         {parents.length > 0 && (!isScheduled || job.waiting_since != null) && <WhyNow job={name} zone={zone} />}
         <Labels job={job} />
@@ -106,7 +112,7 @@ function When({ job, preview, delayed }: WhenProps) {
   return (
     <p>
       {meaning}, {preview.zone}.{' '}
-      {job.disabled ? (
+      {job.quarantine !== undefined ? null : job.disabled ? (
         <b>Disabled: it does not run.</b>
       ) : isPaused(job) && job.paused !== null ? (
         <b>{pauseOf(job.paused, zone)}.</b>

@@ -226,7 +226,9 @@ function Row(props: {
         )}
       </td>
       <td className="num soft">
-        {isHeld ? (
+        {job.quarantine !== undefined ? (
+          <b>quarantined</b>
+        ) : isHeld ? (
           job.disabled ? (
             'disabled'
           ) : (

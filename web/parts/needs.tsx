@@ -18,6 +18,7 @@ import { clockAndZone, duration, useNow, useZone } from '../time.ts';
 import { capital, count, endOfPause, times } from '../words.ts';
 import { Card, Problem } from './card.tsx';
 import { Mark } from './mark.tsx';
+import { quarantineText, ReleaseButton } from './quarantine.tsx';
 
 /** Jobs that need somebody stand there first, and leave no room to others. */
 const SHOWN_MAX = 20;
@@ -50,7 +51,13 @@ export function NeedsCard(props: {
   const { items = [], is_cut: isCut = false } = failures ?? {};
   const lasting = items.filter((item) => item.is_lasting);
   const needs = [
-    ...lasting.map((failure) => <Failed key={failure.job} failure={failure} />),
+    ...lasting.map((failure) =>
+      failure.quarantine === undefined ? (
+        <Failed key={failure.job} failure={failure} />
+      ) : (
+        <Quarantined key={failure.job} job={failure.job} zone={failure.zone} quarantine={failure.quarantine} />
+      ),
+    ),
     ...waiting.map((run) => <Waits key={`${run.job} waits`} run={run} />),
     ...late.map((line) => <Late key={`${line.job} was late`} line={line} />),
   ];
@@ -86,7 +93,9 @@ export function NeedsCard(props: {
 /** Another choice of time is shown at once, and so is who mends what. */
 function failuresOf(failures: Failures | undefined): string {
   if (failures === undefined) return '';
-  const taken = failures.items.filter((item) => item.taken !== undefined).map(({ job }) => job);
+  const taken = failures.items
+    .filter((item) => item.taken !== undefined || item.quarantine !== undefined)
+    .map(({ job }) => job);
   return `${new Date(failures.since).toISOString().slice(0, 13)} ${taken.join()}`;
 }
 
@@ -112,6 +121,18 @@ function Waits({ run }: { readonly run: ListedRun }) {
       title={`${nameOf(run.job)} waits for ${duration(nowMs - Date.parse(since))}`}
       why={`${capital(waitOf(run, zone))}, since ${clockAndZone(since, zone)}.`}
       action={<Way href={pathOf(run.job, run.id)} label={`Look at the run of ${run.job} that waits`} />}
+    />
+  );
+}
+
+function Quarantined({ job, zone: own, quarantine }: Required<Pick<Failure, 'job' | 'zone' | 'quarantine'>>) {
+  const zone = useZone(own);
+  return (
+    <Need
+      kind="bad"
+      title={<Link href={pathOf(job)}>{`${nameOf(job)} is quarantined`}</Link>}
+      why={quarantineText(quarantine, zone)}
+      action={<ReleaseButton job={job} />}
     />
   );
 }

@@ -71,6 +71,7 @@ export async function judged<Wanted extends Intent>(judging: Judging, intent: Wa
       return intent;
     }
     case 'take-job':
+    case 'unquarantine-job':
     case 'forget-runs':
       await ownJob(judging, intent.name);
       return intent;

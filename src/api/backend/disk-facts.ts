@@ -1,5 +1,7 @@
 /** What a server's state on disk says: as old as the last flush, and there without asking another thread. */
+import { counted } from '../../base/counted.ts';
 import { parseUid } from '../../jobs/ids.ts';
+import { writeInstant } from '../../jobs/instant.ts';
 import { majority } from '../../raft/configuration.ts';
 import type { Standing } from '../../raft/raft-protocol.ts';
 import { idIndex } from '../../scheduler/state/id-index.ts';
@@ -75,13 +77,22 @@ function nameOf(reader: DiskReader, node: string): string {
 }
 
 /** Of a server that has just joined, or has lost its state. Until it has one it cannot answer a read. */
-export function stateCheck(reader: DiskReader): Check {
-  const { appliedIndex = 0, restoring } = reader.get<MetaRow>(keys.meta) ?? {};
+export function stateCheck(reader: DiskReader, nowMs: number): Check {
+  const { appliedIndex = 0, restoring, quarantined, applyFailedMs = 0 } = reader.get<MetaRow>(keys.meta) ?? {};
   if (appliedIndex === 0)
     return { name: 'state', isOk: false, detail: 'this server has no state yet: the leader sends it' };
-  // It stays ready: the rest of the backup comes through its door.
-  return { name: 'state', isOk: true, detail: restoring === undefined ? '' : WHY_HELD };
+  const warnings = [
+    restoring !== undefined && WHY_HELD,
+    quarantined !== undefined &&
+      `${counted(quarantined, 'job')} quarantined after an internal error: see carillon run failures`,
+    nowMs - applyFailedMs < APPLY_FAILURE_SHOWN_MS &&
+      `a change was rolled back after an internal error at ${writeInstant(applyFailedMs)}: see the server log`,
+  ];
+  // The server stays ready: all servers share these warnings, and each remedy needs the API.
+  return { name: 'state', isOk: true, detail: warnings.filter(Boolean).join('; ') };
 }
+
+const APPLY_FAILURE_SHOWN_MS = 3_600_000;
 
 /** A run that is asked for before the session of this boot is open may find no node at all. */
 export function sessionCheck(

@@ -46,14 +46,18 @@ export async function failuresOfJob(
   job: JobEntry,
   { sinceMs, nowMs, status }: Wanted,
 ): Promise<{ readonly failures: FailuresOfJob | undefined; readonly looks: number }> {
-  const [isOfRun, isOfTime] = [isLasting(job) && !job.isMissed, isLasting(job) && job.isMissed];
+  const [isOfRun, isOfTime] = [isFailing(job) && !job.isMissed, isFailing(job) && job.isMissed];
   const runs = status === null ? NO_RUNS : await failedRuns(reader, job.uid, status, { sinceMs, isWanted: isOfRun });
   const times = await missedTimes(reader, job.uid, { sinceMs, isWanted: isOfTime });
   return { failures: sumOf(job, { runs, times }, { sinceMs, nowMs }), looks: runs.looks + times.looks };
 }
 
+export function isLasting(job: JobEntry): boolean {
+  return isFailing(job) || job.quarantinedMs !== undefined;
+}
+
 /** Nobody waits for a disabled job. */
-export function isLasting({ disabled, status, isMissed }: JobEntry): boolean {
+function isFailing({ disabled, status, isMissed }: JobEntry): boolean {
   return !disabled && (status === 'failed' || status === 'partially_failed' || isMissed);
 }
 
@@ -67,15 +71,15 @@ function sumOf(
   { runs, times }: { readonly runs: FailedRuns; readonly times: MissedTimes },
   { sinceMs, nowMs }: Pick<Wanted, 'sinceMs' | 'nowMs'>,
 ): FailuresOfJob | undefined {
-  const { name, lastErrorMs } = job;
+  const { name, lastErrorMs, quarantinedMs } = job;
   const { newest } = runs;
   // An attempt failed in a run that is no longer kept.
   const forgottenMs = runs.countedFromMs === null || (lastErrorMs ?? 0) >= runs.countedFromMs ? 0 : (lastErrorMs ?? 0);
   const runMs = newest?.finishedMs ?? (forgottenMs >= sinceMs ? forgottenMs : 0);
-  if (runMs === 0 && times.lastMs === 0) return undefined;
+  if (runMs === 0 && times.lastMs === 0 && quarantinedMs === undefined) return undefined;
   const isRun = runMs >= times.lastMs;
   const run = isRun && newest !== undefined ? newest : null;
-  return {
+  const failures = {
     job: name,
     failed: runs.failed,
     missed: times.missed + runs.missed,
@@ -86,6 +90,8 @@ function sumOf(
     countedFromMs: runs.countedFromMs,
     intervalMs: plannedIntervalMs(job) ?? (nowMs - (runs.countedFromMs ?? sinceMs)) / Math.max(1, runs.looks),
   };
+  if (quarantinedMs === undefined) return failures;
+  return { ...failures, lastMs: quarantinedMs, run: null, missReason: 'quarantined' };
 }
 
 interface Since {

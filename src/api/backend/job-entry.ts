@@ -28,6 +28,8 @@ export interface JobEntry extends Pick<Job, 'name' | 'displayName' | 'disabled' 
   readonly runsLeft?: number;
   /** Absent: none. */
   readonly subjects?: readonly string[];
+  /** Absent unless the job is quarantined. */
+  readonly quarantinedMs?: number;
 }
 
 interface NewestFire {
@@ -89,6 +91,7 @@ export class JobEntries {
       newest: fire === undefined ? null : newestOf(fire, row),
       ...(job.maxRuns === null ? {} : { runsLeft: runsLeft({ job, startedRuns: status.startedRuns }) }),
       ...(job.natsSubjects === null ? {} : { subjects: startsBy(job).subjects }),
+      ...(status.quarantine === null ? {} : { quarantinedMs: status.quarantine.sinceMs }),
     });
   }
 

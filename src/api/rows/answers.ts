@@ -68,3 +68,12 @@ export const TAKEN = object(
   'Taken',
 );
 export type Taken = ValueOf<typeof TAKEN>;
+
+export const QUARANTINE = object(
+  {
+    since: time('when the first internal error occurred'),
+    index: whole('the Raft log entry that failed, as in the server log'),
+    commands: listOf(text('a command type'), 'the internal commands that failed, for a bug report'),
+  },
+  'Quarantine',
+);

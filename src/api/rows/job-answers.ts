@@ -18,7 +18,7 @@ import {
 } from '../../base/shape.ts';
 import type { Field } from '../../jobs/field.ts';
 import { DOCUMENT_FIELDS, JOB_FIELDS, type JobDocument } from '../../jobs/job-fields.ts';
-import { PAUSE, PROBLEM, TAKEN } from './answers.ts';
+import { PAUSE, PROBLEM, QUARANTINE, TAKEN } from './answers.ts';
 import { ARRIVAL, RUN, RUN_STATES, STARTED_RUN } from './run-answers.ts';
 
 const MISS = object(
@@ -56,6 +56,7 @@ const OWN_FIELDS = {
   ),
   by: optional(text('who changed the job last, as far as the server knows')),
   taken: optional(as(TAKEN, 'who mends what is wrong with the job; missing: nobody')),
+  quarantine: optional(as(QUARANTINE, 'present while the job is quarantined after an internal error')),
   webhook: optional(text('the path of its webhook; its URL is this behind the address of any server')),
   waiting_since: optional(
     orNull(time('since when its oldest open run waits for a place; missing in the answer to a change')),

@@ -161,6 +161,15 @@ export const JOB_OPERATIONS = {
     changes: 'jobs',
     level: 9,
   },
+  unquarantine: {
+    does: 'releases a job that was quarantined after an internal error',
+    role: 'operator',
+    http: ['POST /v1/jobs/:job/unquarantine'],
+    nats: 'job.unquarantine',
+    answer: JOB,
+    changes: 'jobs',
+    level: 10,
+  },
   run: {
     does: 'runs a job, now or later, and waits for the end of what runs now',
     role: 'runner',

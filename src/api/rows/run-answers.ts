@@ -17,7 +17,7 @@ import {
 } from '../../base/shape.ts';
 import { EXECUTION_OUTCOMES } from '../../jobs/execution.ts';
 import { CAUSE_NAMES, type RunState } from '../../jobs/run.ts';
-import { PAUSE, TAKEN } from './answers.ts';
+import { PAUSE, QUARANTINE, TAKEN } from './answers.ts';
 
 export const RUN_STATES = [
   'delayed',
@@ -213,6 +213,7 @@ export const FAILURES = object(
           next: orNull(time('its next nominal time')),
           paused: orNull(PAUSE),
           taken: optional(as(TAKEN, 'who mends it; missing: nobody')),
+          quarantine: optional(as(QUARANTINE, 'present while the job is quarantined after an internal error')),
           disabled: yesNo('whether its schedule is off'),
         },
         'Failure',

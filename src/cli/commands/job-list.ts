@@ -64,7 +64,7 @@ export function addListCommand(job: Command): void {
       textOf(startText(item)),
       stateText(item, going.get(item['name'])),
       // What is held back keeps its next time until that is decided.
-      when(isPaused(item['paused'], nowMs) ? undefined : item['next'], nowMs),
+      when(isPaused(item['paused'], nowMs) || 'quarantine' in item ? undefined : item['next'], nowMs),
       when(later(item['last_success'], item['last_error']), nowMs),
       textOf(item['success_count']),
       textOf(item['error_count']),
@@ -104,7 +104,8 @@ function waitingText({ waiting_since: since }: Document): string | undefined {
 }
 
 /** How runs ended says nothing of a job that has none any more, since no node takes them or its parent fails, say. */
-function statusText({ disabled, paused, zone, status, missed, parent_status: parent }: Document): string {
+function statusText({ disabled, paused, zone, status, missed, parent_status: parent, quarantine }: Document): string {
+  if (quarantine !== undefined) return 'quarantined';
   if (disabled === true) return 'disabled';
   if (isPaused(paused, Date.now())) return shortPauseText(paused as Document, zone);
   if (parent === 'missing' || parent === 'disabled') return `parent is ${parent}`;

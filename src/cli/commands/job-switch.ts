@@ -1,4 +1,4 @@
-/** `carillon job enable`, `disable` and `toggle`. */
+/** `carillon job enable`, `disable`, `toggle` and `unquarantine`. */
 import type { Command } from 'commander';
 import { parseReply } from '../../client/client.ts';
 import { asks } from './client-command.ts';
@@ -8,6 +8,14 @@ export function addSwitches(job: Command): void {
   addSwitch(job, 'enable', 'fire jobs by their schedules again; what is enabled stays so');
   addSwitch(job, 'disable', 'keep jobs, but do not fire them; what is disabled stays so');
   addSwitch(job, 'toggle', 'disable enabled jobs, enable disabled ones');
+  asks(
+    job
+      .command('unquarantine')
+      .description('release jobs that were quarantined after an internal error')
+      .argument('<name...>', 'names of the jobs'),
+    (_flags, name) => ({ operation: 'unquarantine', name }),
+    (_reply, _session, name) => `job ${name} is released from quarantine\n`,
+  );
 }
 
 function addSwitch(job: Command, operation: 'enable' | 'disable' | 'toggle', description: string): void {

@@ -164,6 +164,7 @@ class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
     for (const event of events) {
       if (event.type === 'answered' && event.result.type === 'refused')
         throw new CodedError(event.result.code, event.result.message);
+      if (event.type === 'apply-failed') throw new Error(event.stack);
       this.#findings.hear(event);
     }
     this.#scheduler.send({ type: 'events', events });

@@ -9,8 +9,9 @@ import type { RaftAnswer } from '../../raft/raft-protocol.ts';
 import { DEFAULT_LIMITS } from '../../raft/state.ts';
 import type { ClientCommand } from '../state/command.ts';
 import type { CompleteAnswer, Intent, WriteCall } from '../state/intent.ts';
+import { failedRequest, isFatal } from '../state/quarantine.ts';
 import type { State } from '../state/state.ts';
-import { type Completing, complete } from './complete.ts';
+import { type Completed, type Completing, complete } from './complete.ts';
 import type { Reservations } from './reservations.ts';
 import type { Roster } from './roster.ts';
 import type { Schedules } from './schedules.ts';
@@ -30,6 +31,8 @@ export interface CallsOptions {
     isQuiet: boolean,
     settled: (outcome: AskOutcome<RaftAnswer>) => void,
   ) => void;
+  /** Called when completing a request throws. */
+  readonly onError: (error: unknown, intent: Intent) => void;
 }
 
 /** A call that was proposed so recently is not proposed again. */
@@ -44,11 +47,11 @@ export class Calls {
   }
 
   take(call: WriteCall, reply: Reply<CompleteAnswer>): void {
-    const { state, schedules, roster, random, reservations, clock, moment, propose } = this.#options;
+    const { state, reservations, clock, moment, propose } = this.#options;
     const now = moment();
     if (now === null) return reply({ type: 'later' });
     if (this.#turns.mustWait({ call, reply })) return;
-    const completed = complete({ state, schedules, roster, random, ...now }, call);
+    const completed = this.#complete(call, now);
     if (completed.type === 'later') return reply(completed);
     if (completed.type === 'result') return reply({ ...completed, index: state.meta.appliedIndex });
     const { command, targets } = completed;
@@ -59,6 +62,18 @@ export class Calls {
     this.#turns.begin(call);
     const isQuiet = call.awaitsEnd === true && command.type === 'run-job';
     propose(command, isQuiet, (outcome) => this.#settle(scope, reply, outcome));
+  }
+
+  /** An uncaught exception would stop this leader, and the retried request would then stop the next one. */
+  #complete(call: WriteCall, now: Pick<Completing, 'nowMs' | 'isSettled'>): Completed {
+    const { state, schedules, roster, random, onError } = this.#options;
+    try {
+      return complete({ state, schedules, roster, random, ...now }, call);
+    } catch (error) {
+      if (isFatal(error)) throw error;
+      onError(error, call.intent);
+      return { type: 'result', result: failedRequest() };
+    }
   }
 
   #settle(scope: string, reply: Reply<CompleteAnswer>, outcome: AskOutcome<RaftAnswer>): void {

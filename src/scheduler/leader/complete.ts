@@ -86,6 +86,7 @@ export function complete(completing: Completing, call: WriteCall): Completed {
       return completeDrain(completing, request, intent.name, intent.type === 'drain-node');
     case 'set-pause':
     case 'take-job':
+    case 'unquarantine-job':
     case 'set-limit':
     case 'set-record':
     case 'note':

@@ -8,6 +8,7 @@ import { isOneAtATime } from '../../jobs/job.ts';
 import { heldUntilMs, isOver, pausesOf } from '../../jobs/pause.ts';
 import { jobRow, statusRow } from '../state/applying.ts';
 import { COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX, type FireItem, type Target } from '../state/command.ts';
+import { quarantineOf } from '../state/quarantine.ts';
 import { keys } from '../state/row-keys.ts';
 import type { FireRow, JobRow } from '../state/rows.ts';
 import { isScarce } from '../state/spare-room.ts';
@@ -117,7 +118,7 @@ export class Firing {
     const row = jobRow(state, uid);
     const sinceMs = this.#heldBack.sinceMs(uid);
     // The times of a job that is disabled become one stretch when it is enabled again.
-    if (row === undefined || row.job.disabled || reservations.has(uid)) {
+    if (row === undefined || row.job.disabled || reservations.has(uid) || quarantineOf(state, uid) !== null) {
       this.#heldBack.remove(uid);
       return [];
     }

@@ -27,6 +27,8 @@ export class Later {
   #from = FIRST;
   #isReading = false;
   #isEnding = false;
+  /** The next page starts at the first row again: due rows of a quarantined job were passed over. */
+  #mustRewind = false;
 
   constructor(state: State, leader: Pick<Leader, 'propose' | 'inTurn' | 'lookSoon'>) {
     this.#state = state;
@@ -46,6 +48,7 @@ export class Later {
   hear(event: StateEvent): void {
     if (event.type === 'later') this.#near.set(event.id, event.atMs);
     else if (event.type === 'delays-ended') this.#isEnding = false;
+    else if (event.type === 'quarantine-ended') this.#mustRewind = true;
   }
 
   /** When to look next; infinite: when something changes. */
@@ -84,6 +87,8 @@ export class Later {
 
   #read(untilMs: number): void {
     this.#isReading = true;
+    if (this.#mustRewind) this.#from = FIRST;
+    this.#mustRewind = false;
     // At once, so that nothing is lost that comes while the disk is read.
     this.#near.horizonMs = untilMs;
     const to = keys.endOf('later', untilMs);

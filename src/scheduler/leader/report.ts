@@ -1,4 +1,5 @@
 /** What the leader counts and logs of what has happened. */
+import { stackOf } from '../../base/errors.ts';
 import { rateLimited } from '../../base/rate-limited.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
 import type { Clock } from '../../base/time.ts';
@@ -26,12 +27,14 @@ export class Report {
   readonly #noisy: Pick<Log, 'warn'>;
   /** So does what a dead node leaves behind, which must not be drowned by the former. */
   readonly #losses: Pick<Log, 'warn'>;
+  readonly #errors: Pick<Log, 'error'>;
 
   constructor(options: ReportOptions) {
     const { clock, log, metrics } = options;
     this.#options = options;
     this.#noisy = rateLimited(log, clock, NOISY_LINES_PER_MINUTE);
     this.#losses = rateLimited(log, clock, NOISY_LINES_PER_MINUTE);
+    this.#errors = rateLimited(log, clock, NOISY_LINES_PER_MINUTE, 'error');
     // All at 0: of a series that begins with its first incident, Prometheus sees no increase.
     for (const outcome of EXECUTION_OUTCOMES) metrics.count('carillon_executions_total', { outcome }, 0);
     metrics.count('carillon_late_finishes_total', {}, 0);
@@ -56,6 +59,11 @@ export class Report {
       default:
         return;
     }
+  }
+
+  failedRequest(error: unknown, command: string): void {
+    this.#options.metrics.count('carillon_internal_errors_total');
+    this.#errors.error('internal error: a request was refused', { command, stack: stackOf(error) });
   }
 
   #logFire(event: Extract<StateEvent, { type: 'fired' }>): void {

@@ -5,10 +5,11 @@
 
 import type { AskOutcome } from '../../actors/actor.ts';
 import { UNKNOWN_FINISH } from '../../jobs/execution.ts';
-import { partsOfRun } from '../../jobs/ids.ts';
+import { partsOfRun, uidOfExecution } from '../../jobs/ids.ts';
 import type { RaftAnswer } from '../../raft/raft-protocol.ts';
 import { jobRow } from '../state/applying.ts';
 import { COMMAND_ITEMS_MAX, type Command } from '../state/command.ts';
+import { quarantineOf } from '../state/quarantine.ts';
 import { RESTORED } from '../state/restored.ts';
 import type { WaitRow } from '../state/rows.ts';
 import type { State } from '../state/state.ts';
@@ -73,10 +74,16 @@ export class RestoreEnding {
 
   #commands(open: readonly string[], waits: readonly Pick<WaitRow, 'run' | 'ordinal'>[]): Command[] {
     const { nowMs } = this.#leader;
-    const finishes = open.map((execution) => ({ ...LOST, execution, finishedAtMs: nowMs }));
+    // A run that cannot be ended must not hold up the restore.
+    const canEnd = (uid: string | undefined, command: Command['type']): boolean =>
+      uid === undefined || quarantineOf(this.#state, uid)?.commands.includes(command) !== true;
+    const expiring = waits.filter(({ run }) => canEnd(partsOfRun(run)[0], 'expire'));
+    const finishes = open
+      .filter((execution) => canEnd(uidOfExecution(execution), 'finish'))
+      .map((execution) => ({ ...LOST, execution, finishedAtMs: nowMs }));
     const commands: Command[] = [
       ...parts(finishes).map((part): Command => ({ type: 'finish', nowMs, finishes: part })),
-      ...parts(waits).map((part): Command => ({ type: 'expire', nowMs, waits: part, isRestored: true })),
+      ...parts(expiring).map((part): Command => ({ type: 'expire', nowMs, waits: part, isRestored: true })),
     ];
     return commands.length > 0 ? commands : [{ type: 'end-restore', nowMs }];
   }

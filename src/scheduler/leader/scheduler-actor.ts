@@ -21,7 +21,7 @@ import type { StateEvent } from '../state/event.ts';
 import type { CompleteAnswer } from '../state/intent.ts';
 import { isHeld } from '../state/restore-rows.ts';
 import { keys } from '../state/row-keys.ts';
-import type { NodeRow } from '../state/rows.ts';
+import type { NodeRow, WaitRow } from '../state/rows.ts';
 import type { ClusterSettings } from '../state/settings.ts';
 import type { State } from '../state/state.ts';
 import type { LeadingMessage } from '../storage/state-actor.ts';
@@ -38,7 +38,7 @@ import { Proposals } from './proposals.ts';
 import { Report } from './report.ts';
 import { RestoreEnding } from './restore-ending.ts';
 import type { Schedules } from './schedules.ts';
-import type { Found } from './sweep.ts';
+import { type Found, scanAll } from './sweep.ts';
 import { ZoneRenewal } from './zone-renewal.ts';
 
 export interface SchedulerOptions<Word> {
@@ -139,6 +139,7 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
       clock,
       moment: () => this.#moment(),
       propose: (command, isQuiet, settled) => this.#proposals.proposeForClient(command, isQuiet, settled),
+      onError: (error, intent) => this.#report.failedRequest(error, intent.type),
     });
     this.#report = new Report({
       clock,
@@ -218,6 +219,7 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
       if (event.type === 'answered') this.#calls.ended(event.scope);
       else if (event.type === 'job-deleted') this.#firing.forget(event.uid);
       else if (event.type === 'purge-left') this.#purge(event.uid);
+      else if (event.type === 'quarantine-ended') this.#reloadWaits(event.uid);
       else if (event.type === 'restore-complete') this.#restoring.look();
       // All that it knows is of a cluster without jobs.
       else if (event.type === 'restored') return this.#lead({ type: 'leading', isLeading: true, term: this.term });
@@ -231,6 +233,28 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
 
   #purge(uid: string): void {
     this.propose({ type: 'purge', nowMs: this.nowMs, uid });
+  }
+
+  /** The picture drops the waits of a quarantined job when `apply` passes them over. */
+  #reloadWaits(uid: string): void {
+    const { state } = this.#options;
+    const found: string[] = [];
+    const epoch = this.#epoch;
+    const reload = (error: Error | null): void => {
+      if (error !== null) throw new CodedError('storage-failed', `the state could not be read: ${error.message}`);
+      for (const key of found) {
+        // Read again: the wait may have changed during the scan.
+        const wait = state.get<WaitRow>(key);
+        if (wait !== undefined) this.picture.waiting.add(wait);
+      }
+      this.#look();
+    };
+    scanAll(
+      state,
+      [keys.waitsOfJob(uid)],
+      ({ key }) => found.push(key),
+      (error) => this.#context.self.send({ type: 'run', epoch, run: () => reload(error) }),
+    );
   }
 
   isBlackout(uid: string): boolean {

@@ -23,6 +23,7 @@ import { isLarge, LOOKED_AT_MAX, lastOfTarget } from './large-run.ts';
 import { canWaitBeside, LEFT_OUT_LATER } from './left-out.ts';
 import { isAnyInTheWay } from './long-waits.ts';
 import { addPromises } from './promises.ts';
+import { contain, quarantineOf } from './quarantine.ts';
 import { finishedRun, jobView, runView } from './reader.ts';
 import { removeJob } from './remove-job.ts';
 import { isHeld } from './restore-rows.ts';
@@ -139,7 +140,10 @@ function startChildren(
   let started = 0;
   for (; started < children.length && mayStartChild(applying); started += 1) {
     const child = jobRow(applying.state, children[started] as string);
-    if (child !== undefined) startChild(applying, child, ended, isRestored);
+    if (child === undefined) continue;
+    const start = () => startChild(applying, child, ended, isRestored);
+    // The failure has quarantined the child, so the second try only records the trigger as missed.
+    if (!contain(applying, child.uid, start)) contain(applying, child.uid, start);
   }
   return children.slice(started);
 }
@@ -157,8 +161,9 @@ function startChild(applying: Applying, child: JobRow, ended: Arrival, isRestore
   countChild(applying, child);
   const parents = arrive(applying, child, ended);
   if (parents === null) return;
-  if (isAtLevel(state, 9)) passLongWaits(applying, child);
-  const isMet = isInTheWay(state, child, statusRow(state, uid));
+  const isQuarantined = quarantineOf(state, uid) !== null;
+  if (isAtLevel(state, 9) && !isQuarantined) passLongWaits(applying, child);
+  const isMet = !isQuarantined && isInTheWay(state, child, statusRow(state, uid));
   const isBeside = isMet && canWaitBeside(state, child);
   const decision = isRestored ? UNKNOWN : decideTrigger(applying, child, isMet && !isBeside);
   const origin = { cause: CAUSE.parent, key: ended.run, scheduledAtMs: null } as const;

@@ -11,6 +11,7 @@ import { runOnCreate } from './apply-run-job.ts';
 import {
   type Applied,
   type Applying,
+  jobNamed,
   jobRow,
   moveDue,
   noteSubjects,
@@ -27,6 +28,7 @@ import { isAtLevel } from './feature-level.ts';
 import type { JobResult, Refusal } from './intent.ts';
 import { isSpent } from './max-runs.ts';
 import { type PutLevel, putLevel } from './put-level.ts';
+import { contain, failedRequest, refusedByQuarantine } from './quarantine.ts';
 import { jobView } from './reader.ts';
 import { removeJob } from './remove-job.ts';
 import { hasRoomToWait, tooManyDelayed, tooManyWait } from './room-to-wait.ts';
@@ -60,12 +62,8 @@ export function putJobs(applying: Applying, command: Extract<Command, { type: 'p
   const jobs = command.puts.map((put, place): JobResult => {
     const { name } = put.job;
     if (![name, ...startsBy(put.job).parents].some((other) => later.has(other))) {
-      try {
-        return putOne(applying, put, { place, scope, mayStay: true });
-      } catch (error) {
-        // Thrown before anything was changed for this job.
-        if (!(error instanceof StaleCommand)) throw error;
-      }
+      const result = putOfList(applying, put, { place, scope, mayStay: true });
+      if (result.type !== 'later') return result;
     }
     later.add(name);
     return { type: 'later' };
@@ -74,6 +72,20 @@ export function putJobs(applying: Applying, command: Extract<Command, { type: 'p
     put.type === 'job' ? { uid: put.job.uid, name: put.job.job.name, change: put.change } : null,
   );
   return { result: { type: 'jobs', jobs }, answer: { type: 'jobs', jobs: stored } };
+}
+
+function putOfList(applying: Applying, put: JobPut, context: PutContext): JobResult {
+  const known = jobNamed(applying.state, put.job.name);
+  let result: JobResult = { type: 'later' };
+  const isApplied = contain(applying, known?.uid, () => {
+    try {
+      result = putOne(applying, put, context);
+    } catch (error) {
+      // Thrown before anything was changed for this job.
+      if (!(error instanceof StaleCommand)) throw error;
+    }
+  });
+  return isApplied ? result : failedRequest(known?.job.name);
 }
 
 /** Whether a put would leave all as it is. Where a map has another order it would not, which does no harm. */
@@ -117,6 +129,8 @@ function putOne(
   if (calendar !== undefined) return { type: 'refused', code: 'invalid', message: calendar, field: 'calendars' };
   const full = tooManyBootJobs(state, job, known?.uid);
   if (full !== undefined) return { type: 'refused', code: 'overloaded', message: full };
+  const quarantined = firstRun === null ? undefined : refusedByQuarantine(state, job.name);
+  if (quarantined !== undefined) return quarantined;
   const isDelayed = firstRun !== null && (job.delayMs ?? 0) > 0;
   const late = isDelayed ? tooManyDelayed(state) : undefined;
   if (late !== undefined) return late;
@@ -198,7 +212,13 @@ export function deleteJob(applying: Applying, command: Extract<Command, { type: 
 }
 
 /** Stored for repeats, so builds of level 1 must make the same: without fields that they do not know. */
-function deletedView({ parentStatus: _status, anchorMs: _anchor, paused: _paused, ...view }: JobView): JobView {
+function deletedView({
+  parentStatus: _status,
+  anchorMs: _anchor,
+  paused: _paused,
+  quarantine: _quarantine,
+  ...view
+}: JobView): JobView {
   return { ...view, job: jobOfAllLevels(view.job) };
 }
 

@@ -5,7 +5,7 @@ import { isTriedWhenLost } from '../../jobs/retry.ts';
 import { CAUSE, type Cause, isAskedFor, type Lack } from '../../jobs/run.ts';
 import { hasUnits, isInRate } from '../../jobs/shared-limit.ts';
 import { noteStart, takeUnits } from './apply-limits.ts';
-import { type Applying, jobRow, patchRun, patchStatus, runRow, statusRow } from './applying.ts';
+import { type Applying, jobRow, linkedRun, patchRun, patchStatus, runRow, statusRow } from './applying.ts';
 import { arrivedSince, lacksParents } from './arrivals.ts';
 import type { AssignItem, Target } from './command.ts';
 import { isAtLevel } from './feature-level.ts';
@@ -19,7 +19,6 @@ import type { ExecutionRow, JobRow, NodeRow, RunRow, WaitRow } from './rows.ts';
 import { enterLine, isBusy, lineOfJob } from './run-lines.ts';
 import { NEVER_MS, startByOf } from './start-by.ts';
 import type { State } from './state.ts';
-import type { StatusRow } from './status-row.ts';
 import { tellStart } from './tell.ts';
 import { ledgerTimeOf } from './triggers.ts';
 
@@ -57,7 +56,9 @@ export function createRun(
   const { state, loggedMs, signature } = applying;
   const { uid } = row;
   const status = statusRow(state, uid);
-  const id = newRunId(applying, uid, origin, status);
+  const { ms: groupMs, ordinal: groupOrdinal } = nextGroup(status.groupMs, status.groupOrdinal, loggedMs);
+  const group = `${groupMs}${String(groupOrdinal).padStart(6, '0')}`;
+  const id = newRunId(applying, uid, origin, group);
   const [, key] = partsOfRun(id);
   const wanted: Pick<AskedFor, 'line' | 'beginsMs' | 'priority'> = origin;
   const { line = lineOfJob(row.job) } = wanted;
@@ -68,8 +69,7 @@ export function createRun(
   const nodes = isDelayed || isQueued || lacksUnits ? null : openNodes(state, targets);
   const count = nodes?.length ?? 0;
   const startByMs = startByOf(applying, row, origin.scheduledAtMs, status.nextMs);
-  const group = nextGroup(status.groupMs, status.groupOrdinal, loggedMs);
-  const head = isDelayed ? status.delayedHead : status.openHead;
+  const head = linkedRun(state, uid, isDelayed ? status.delayedHead : status.openHead);
   if (head !== null) patchRun(state, uid, head, { newer: key });
   state.create(keys.run(uid, key), {
     type: 'run',
@@ -82,7 +82,7 @@ export function createRun(
     createdMs: loggedMs,
     finishedMs: null,
     startByMs,
-    group: `${group.ms}${String(group.ordinal).padStart(6, '0')}`,
+    group,
     targets: count,
     openTargets: count,
     succeeded: 0,
@@ -102,7 +102,7 @@ export function createRun(
   if (line !== undefined && (isBehind || !isDelayed)) enterLine(state, runRow(state, id));
   if (isDelayed) {
     const delayed = { delayedRuns: status.delayedRuns + 1, delayedHead: key };
-    patchStatus(state, uid, { ...delayed, groupMs: group.ms, groupOrdinal: group.ordinal });
+    patchStatus(state, uid, { ...delayed, groupMs, groupOrdinal });
     addLater(applying, id, beginsMs);
     return id;
   }
@@ -111,8 +111,8 @@ export function createRun(
     openHead: key,
     backfills: status.backfills + (origin.cause === CAUSE.backfill ? 1 : 0),
     queued: isQueued ? key : status.queued,
-    groupMs: group.ms,
-    groupOrdinal: group.ordinal,
+    groupMs,
+    groupOrdinal,
   });
   if (nodes !== null) {
     assignTargets(applying, id, nodes, { job: row.job, startByMs });
@@ -164,15 +164,21 @@ export function waitAgain(applying: Applying, run: string, untilMs?: number): vo
 }
 
 /**
- * No id is used twice for a job. A nominal time fires once, and a parent's run ends once; but a request id that is used again after its
- * ten minutes asks for another run, also where the first is kept no longer: its node still knows that its executions are over.
+ * A scheduled time fires once, so it identifies its run. Other ids are derived from the entry's index and the run's group, which is
+ * unique within the job, and never from text that a caller supplies.
  */
-function newRunId({ state, index }: Applying, uid: string, { cause, key }: Origin, status: StatusRow): string {
-  if (cause === CAUSE.schedule) return runIdOf(uid, cause, key);
-  const { openRuns, delayedRuns, finishedNext } = status;
+function newRunId(applying: Applying, uid: string, origin: Origin, group: string): string {
+  if (origin.cause === CAUSE.schedule) return runIdOf(uid, origin.cause, origin.key);
+  if (!isAtLevel(applying.state, 10)) return runIdBelowLevel10(applying, uid, origin);
+  return runIdOf(uid, origin.cause, `\0${applying.index} ${group}`);
+}
+
+/** Derived from the request id or the parent run. Two request ids can yield the same run id. */
+function runIdBelowLevel10({ state, index }: Applying, uid: string, { cause, key }: AskedFor): string {
+  const { openRuns, delayedRuns, finishedFirst, finishedNext } = statusRow(state, uid);
   if (cause === CAUSE.parent || openRuns + delayedRuns + finishedNext === 0) return runIdOf(uid, cause, key);
   const again = () => runIdOf(uid, cause, `${key} ${index}`);
-  if (status.finishedFirst > 0) return again();
+  if (finishedFirst > 0) return again();
   const first = runIdOf(uid, cause, key);
   return state.has(keys.run(...partsOfRun(first))) ? again() : first;
 }

@@ -3,6 +3,7 @@ import { readingIn } from '../../jobs/reading.ts';
 import { reopenJob } from './apply-jobs.ts';
 import { type Applying, jobRow, StaleCommand } from './applying.ts';
 import type { Command, Replan } from './command.ts';
+import { containUnlessSuspended } from './quarantine.ts';
 import { keys } from './row-keys.ts';
 
 export function renewZones(
@@ -10,7 +11,7 @@ export function renewZones(
   { jobs, version, calendars }: Extract<Command, { type: 'renew-zones' }>,
 ): void {
   const { state } = applying;
-  for (const job of jobs) planAnew(applying, job);
+  for (const job of jobs) containUnlessSuspended(applying, job.closing.uid, () => planAnew(applying, job));
   if (version !== undefined) state.meta = { ...state.meta, zoneVersion: version };
   if (calendars !== undefined) state.meta = { ...state.meta, calendarsPlanned: calendars };
 }

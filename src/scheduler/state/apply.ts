@@ -1,5 +1,6 @@
 /** Applies one committed entry to the state. No clock, no randomness, no locale: equal entries, equal states. */
-import { unreachable } from '../../base/errors.ts';
+import { CodedError } from '../../base/errors.ts';
+import { parseRunId, partsOfRun, uidOfExecution } from '../../jobs/ids.ts';
 import { startChildrenLeft, stopRun } from './apply-ends.ts';
 import { expireWait } from './apply-expiries.ts';
 import { finishExecution } from './apply-finishes.ts';
@@ -11,9 +12,9 @@ import { runJob, runJobs } from './apply-run-job.ts';
 import { assignWaiting, noteLack } from './apply-runs.ts';
 import { closeSession, drainNode, forgetNodes, noteExecutors, openSession } from './apply-sessions.ts';
 import { renewZones } from './apply-zones.ts';
-import { type Applied, type Applying, refused, StaleCommand } from './applying.ts';
+import { type Applied, type Applying, jobNamed, jobRow, refused, StaleCommand } from './applying.ts';
 import { addNotes, audited, dropOldAudit } from './audit.ts';
-import type { ClientCommand, Command } from './command.ts';
+import type { AssignItem, ClientCommand, Command } from './command.ts';
 import { endDelays } from './end-delays.ts';
 import type { StateEvent } from './event.ts';
 import { checkLevel, isAtLevel } from './feature-level.ts';
@@ -22,6 +23,7 @@ import type { Result } from './intent.ts';
 import { forgetRuns, noteResults } from './job-results.ts';
 import { settleMessages } from './message-queue.ts';
 import { applyChecks } from './promises.ts';
+import { contain, containUnlessSuspended, failedRequest, refusedByQuarantine, unquarantineJob } from './quarantine.ts';
 import { setRecord } from './records.ts';
 import { purge } from './remove-job.ts';
 import { dropOldAnswers, keepAnswer, repeatedAnswer } from './requests.ts';
@@ -49,40 +51,79 @@ export function apply(
   const signature = by === undefined ? {} : { by };
   const applying: Applying = {
     state,
+    command: command.type,
     index: idIndex(state.meta),
     loggedMs,
     events: [],
     signature,
     work: { children: 0, dropped: 0, linedUp: 0 },
   };
-  dropOldAnswers(applying);
-  if (!isHeld(state)) dropOldAudit(applying);
-  if (!('request' in command)) {
-    applyInternal(applying, command);
-    return applying.events;
+  contain(applying, undefined, () => dropOldAnswers(applying));
+  if (!isHeld(state)) contain(applying, undefined, () => dropOldAudit(applying));
+  if ('request' in command) applyContainedRequest(applying, command);
+  else contain(applying, undefined, () => applyInternal(applying, command));
+  return applying.events;
+}
+
+function applyContainedRequest(applying: Applying, command: ClientCommand): void {
+  const { state, events } = applying;
+  const { request } = command;
+  const uid = jobOfCommand(state, command);
+  if (contain(applying, uid, () => answerRequest(applying, command))) return;
+  const result = failedRequest(uid === undefined ? undefined : jobRow(state, uid)?.job.name);
+  contain(applying, undefined, () => keepAnswer(applying, request, result));
+  events.push({ type: 'answered', ...request, result, isStale: false });
+}
+
+/** The uid of the one job that the command changes, if there is one. */
+function jobOfCommand(state: State, command: ClientCommand): string | undefined {
+  switch (command.type) {
+    case 'run-job':
+    case 'run-jobs':
+    case 'delete-job':
+      return command.uid;
+    case 'put-job':
+    case 'toggle-job':
+      return command.closing?.uid;
+    case 'stop-run':
+      return parseRunId(command.run)?.uid;
+    case 'set-pause':
+      return command.of.type === 'job' ? jobNamed(state, command.of.name)?.uid : undefined;
+    case 'take-job':
+    case 'unquarantine-job':
+    case 'forget-runs':
+      return jobNamed(state, command.name)?.uid;
+    default:
+      return undefined;
   }
+}
+
+function answerRequest(applying: Applying, command: ClientCommand): void {
+  const { state, events } = applying;
   const { request } = command;
   const repeated = repeatedAnswer(state, request);
   if (repeated !== undefined) {
-    applying.events.push({ type: 'answered', ...request, result: repeated, isStale: false });
-    return applying.events;
+    events.push({ type: 'answered', ...request, result: repeated, isStale: false });
+    return;
   }
   try {
     const { result, answer } = audited(applying, command, () => applyRequest(applying, command));
     keepAnswer(applying, request, answer);
-    applying.events.push({ type: 'answered', ...request, result, isStale: false });
+    events.push({ type: 'answered', ...request, result, isStale: false });
   } catch (error) {
     // Thrown before anything was changed, by every server alike.
     if (!(error instanceof StaleCommand)) throw error;
-    applying.events.push({ type: 'answered', ...request, result: STALE, isStale: true });
+    events.push({ type: 'answered', ...request, result: STALE, isStale: true });
   }
-  return applying.events;
 }
 
 const STALE: Result = { type: 'refused', code: 'conflict', message: 'the job changed at the same time: try again' };
 
 function applyRequest(applying: Applying, command: ClientCommand): Applied {
   if (isHeld(applying.state) && command.type !== 'restore') return refused('conflict', WHY_HELD);
+  const isRun = command.type === 'run-job' || command.type === 'run-jobs';
+  const refusal = isRun ? refusedByQuarantine(applying.state, command.name) : undefined;
+  if (refusal !== undefined) return { result: refusal, answer: refusal };
   switch (command.type) {
     case 'put-job':
       return putJob(applying, command);
@@ -104,6 +145,8 @@ function applyRequest(applying: Applying, command: ClientCommand): Applied {
       return setPause(applying, command);
     case 'take-job':
       return takeJob(applying, command);
+    case 'unquarantine-job':
+      return unquarantineJob(applying, command.name);
     case 'set-limit':
       return setLimit(applying, command);
     case 'set-record':
@@ -124,12 +167,13 @@ function applyRequest(applying: Applying, command: ClientCommand): Applied {
       return { result: { type: 'settings', settings: state.meta.settings }, answer: { type: 'settings' } };
     }
     default:
-      return unreachable(command);
+      return unknownCommand(command);
   }
 }
 
+/** Where an item is not applied, an event tells the leader to forget it; the leader reloads it when the quarantine ends. */
 function applyInternal(applying: Applying, command: Exclude<Command, ClientCommand>): void {
-  const { state, loggedMs } = applying;
+  const { state, loggedMs, events } = applying;
   switch (command.type) {
     case 'genesis':
       // Two leaders in a row may both propose it: the first one counts.
@@ -137,23 +181,32 @@ function applyInternal(applying: Applying, command: Exclude<Command, ClientComma
       state.meta = { ...state.meta, cluster: command.cluster, settings: command.settings };
       return;
     case 'fire':
-      for (const item of command.items) applyFireItem(applying, item);
+      for (const item of command.items) {
+        if (!containUnlessSuspended(applying, item.uid, () => applyFireItem(applying, item)))
+          events.push({ type: 'due-moved', uid: item.uid, nextMs: null });
+      }
       return;
     case 'assign':
-      for (const item of command.items) assignWaiting(applying, item);
+      for (const item of command.items) applyToWait(applying, item, () => assignWaiting(applying, item));
       return;
     case 'end-delays':
       return endDelays(applying, command.ids);
     case 'expire':
-      for (const { run, ordinal, lack } of command.waits) {
-        noteLack(applying.state, run, lack);
-        expireWait(applying, run, ordinal, command.isRestored);
+      for (const wait of command.waits) {
+        applyToWait(applying, wait, () => {
+          noteLack(state, wait.run, wait.lack);
+          expireWait(applying, wait.run, wait.ordinal, command.isRestored);
+        });
       }
       return;
     case 'end-restore':
       return endRestore(applying);
     case 'finish':
-      for (const finish of command.finishes) finishExecution(applying, finish);
+      for (const finish of command.finishes) {
+        const { execution } = finish;
+        if (!containUnlessSuspended(applying, uidOfExecution(execution), () => finishExecution(applying, finish)))
+          events.push({ type: 'finish-deferred', execution });
+      }
       return;
     case 'start-children':
       return startChildrenLeft(applying);
@@ -175,7 +228,7 @@ function applyInternal(applying: Applying, command: Exclude<Command, ClientComma
         ...meta,
         ...ledBy(meta, { term: meta.appliedTerm, loggedMs, sinceMs: command.sinceMs ?? loggedMs }),
       };
-      applying.events.push({ type: 'level-raised' });
+      events.push({ type: 'level-raised' });
       return;
     }
     case 'note-shortage':
@@ -192,6 +245,24 @@ function applyInternal(applying: Applying, command: Exclude<Command, ClientComma
       purge(applying, command.uid);
       return;
     default:
-      return unreachable(command);
+      return unknownCommand(command);
   }
+}
+
+function applyToWait(
+  applying: Applying,
+  { run, ordinal }: Pick<AssignItem, 'run' | 'ordinal'>,
+  step: () => void,
+): void {
+  if (!containUnlessSuspended(applying, partsOfRun(run)[0], step))
+    applying.events.push({ type: 'wait-ended', run, ordinal });
+}
+
+/** Not contained: the other servers apply the command, so this one must stop and never skip it. */
+function unknownCommand(command: never): never {
+  const { type } = command as Command;
+  throw new CodedError(
+    'newer-directory',
+    `the log has a command of the unknown type '${type}': start a newer carillon`,
+  );
 }

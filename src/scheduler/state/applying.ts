@@ -2,7 +2,9 @@ import type { Signed } from '../../jobs/caller.ts';
 import { partsOfRun, uidKey } from '../../jobs/ids.ts';
 import type { Job } from '../../jobs/job.ts';
 import { startsBy } from '../../jobs/starts-by.ts';
+import type { Command } from './command.ts';
 import type { StateEvent } from './event.ts';
+import { isAtLevel } from './feature-level.ts';
 import type { Refusal, Result } from './intent.ts';
 import type { RequestRow } from './request-row.ts';
 import { keys } from './row-keys.ts';
@@ -13,6 +15,7 @@ import type { StatusRow } from './status-row.ts';
 /** What the rules of one entry share: the state they change, and when and where in the log they stand. */
 export interface Applying {
   readonly state: State;
+  readonly command: Command['type'];
   readonly index: number;
   /** Logged time of this entry, ms: the leader's clock, never before an earlier entry's. */
   readonly loggedMs: number;
@@ -66,6 +69,14 @@ export function patchRun(state: State, uid: string, key: string, change: Partial
   const changed = { ...row, ...change };
   state.put(keys.run(uid, key), changed);
   return changed;
+}
+
+/**
+ * Follows a link in a list of runs. A run id collision below feature level 10 can leave a link to a run that no longer exists. From level
+ * 10 on such a link ends the list, so that the other runs can proceed.
+ */
+export function linkedRun(state: State, uid: string, key: string | null): string | null {
+  return key === null || !isAtLevel(state, 10) || state.has(keys.run(uid, key)) ? key : null;
 }
 
 const DUE = { type: 'due' } as const;

@@ -97,6 +97,10 @@ function thingOf(state: State, command: ClientCommand): Standing | undefined {
       const row = jobNamed(state, command.name);
       return { untilMs: row === undefined ? null : (statusRow(state, row.uid).taken?.untilMs ?? null) };
     }
+    case 'unquarantine-job': {
+      const row = jobNamed(state, command.name);
+      return row && { isQuarantined: statusRow(state, row.uid).quarantine !== null };
+    }
     case 'forget-runs': {
       const row = jobNamed(state, command.name);
       if (row === undefined) return undefined;
@@ -168,6 +172,8 @@ function operationOf(command: ClientCommand): string {
       return command.pause === null ? 'resume' : 'pause';
     case 'take-job':
       return 'take';
+    case 'unquarantine-job':
+      return 'unquarantine';
     case 'set-limit':
       return command.units === null ? 'limit-delete' : 'limit-set';
     case 'set-record':

@@ -11,6 +11,7 @@ import { startsBy } from '../../jobs/starts-by.ts';
 import { createRun } from './apply-runs.ts';
 import { type Applying, jobRow, patchRun } from './applying.ts';
 import { BOOT, childrenOf } from './children.ts';
+import { contain } from './quarantine.ts';
 import type { JobRow, NodeRow } from './rows.ts';
 import type { State } from './state.ts';
 
@@ -30,8 +31,10 @@ export function startBootJobs(applying: Applying, node: NodeRow): void {
     const row = jobRow(applying.state, uid);
     if (row === undefined || !runsOn(row, node, applying.loggedMs)) continue;
     const key = `${node.node} ${node.machine?.boot}`;
-    const run = createRun(applying, row, { cause: CAUSE.event, key, scheduledAtMs: null }, []);
-    patchRun(applying.state, ...partsOfRun(run), { change: { node: node.node, targets: 1 } });
+    contain(applying, uid, () => {
+      const run = createRun(applying, row, { cause: CAUSE.event, key, scheduledAtMs: null }, []);
+      patchRun(applying.state, ...partsOfRun(run), { change: { node: node.node, targets: 1 } });
+    });
   }
 }
 

@@ -179,6 +179,8 @@ export type Command =
       readonly name: string;
       readonly untilMs: number | null;
     }
+  /** Known from level 10 on. */
+  | { readonly type: 'unquarantine-job'; readonly nowMs: number; readonly request: RequestKey; readonly name: string }
   /** Known from level 4 on. */
   | ({ readonly type: 'set-limit'; readonly nowMs: number; readonly request: RequestKey } & LimitChange)
   /** Known from level 8 on. */

@@ -4,7 +4,7 @@
  */
 import { partsOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
-import { type Applying, patchRun, patchStatus, statusRow } from './applying.ts';
+import { type Applying, linkedRun, patchRun, patchStatus, statusRow } from './applying.ts';
 import { addLater, removeLater } from './later.ts';
 import { forgetAside, listAside } from './requests.ts';
 import { keys } from './row-keys.ts';
@@ -14,8 +14,9 @@ import { NEVER_MS } from './start-by.ts';
 /** Puts the run among the open ones of its job. It waits for nothing yet. */
 export function endDelay(applying: Applying, before: RunRow): RunRow {
   const { state, loggedMs } = applying;
-  const { id, newer, older, beginsMs = 0 } = before;
+  const { id, beginsMs = 0 } = before;
   const [uid, key] = partsOfRun(id);
+  const [newer, older] = [linkedRun(state, uid, before.newer), linkedRun(state, uid, before.older)];
   removeLater(applying, id, beginsMs);
   if (newer !== null) patchRun(state, uid, newer, { older });
   if (older !== null) patchRun(state, uid, older, { newer });

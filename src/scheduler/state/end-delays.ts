@@ -7,6 +7,7 @@ import { lookForPlace } from './apply-runs.ts';
 import { type Applying, jobRow, patchRun, patchStatus, runRow, statusRow } from './applying.ts';
 import { endBatchTime, isBatch } from './batches.ts';
 import { endDelay, putOff } from './delayed-runs.ts';
+import { contain, containUnlessSuspended } from './quarantine.ts';
 import { RESTORED } from './restored.ts';
 import { keys } from './row-keys.ts';
 import type { RunRow } from './rows.ts';
@@ -20,9 +21,8 @@ const AGAIN_SHARE = 0.1;
 
 export function endDelays(applying: Applying, ids: readonly string[]): void {
   for (const id of ids) {
-    if (isBatch(id)) endBatchTime(applying, id);
-    else if (isKey(id)) endTime(applying, id);
-    else begin(applying, id);
+    if (isBatch(id)) contain(applying, undefined, () => endBatchTime(applying, id));
+    else containUnlessSuspended(applying, partsOfRun(id)[0], () => (isKey(id) ? endTime : begin)(applying, id));
   }
   applying.events.push({ type: 'delays-ended' });
 }

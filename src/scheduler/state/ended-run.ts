@@ -2,7 +2,7 @@
 import type { FireReason } from '../../jobs/fire.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
-import { type Applying, patchRun, patchStatus, statusRow } from './applying.ts';
+import { type Applying, linkedRun, patchRun, patchStatus, statusRow } from './applying.ts';
 import { isAtLevel } from './feature-level.ts';
 import { resolveFire } from './fires.ts';
 import { judgeJob } from './job-status.ts';
@@ -30,8 +30,9 @@ export function recordOutcome(applying: Applying, uid: string, run: Ended): void
 /** Takes it out of the list of open runs, and lets old ones go. */
 export function listAsEnded(applying: Applying, job: JobRow, run: Ended): StatusRow {
   const { state } = applying;
-  const { newer, older, finishedMs, state: end } = run;
+  const { finishedMs, state: end } = run;
   const [uid, key] = partsOfRun(run.id);
+  const [newer, older] = [linkedRun(state, uid, run.newer), linkedRun(state, uid, run.older)];
   if (newer !== null) patchRun(state, uid, newer, { older });
   if (older !== null) patchRun(state, uid, older, { newer });
   const status = statusRow(state, uid);

@@ -78,6 +78,18 @@ export type StateEvent =
   | { readonly type: 'restore-complete' }
   /** It is done: the leader reads all rows anew. */
   | { readonly type: 'restored' }
+  /** A step threw and was rolled back. `job` is the name of the job that is now quarantined. */
+  | {
+      readonly type: 'apply-failed';
+      readonly index: number;
+      readonly command: string;
+      readonly job: string | null;
+      readonly stack: string;
+    }
+  /** The result was not recorded because of a quarantine. Its node keeps it and sends it again. */
+  | { readonly type: 'finish-deferred'; readonly execution: string }
+  /** The job was released or deleted. */
+  | { readonly type: 'quarantine-ended'; readonly uid: string }
   /** A client's command was applied; `isStale`: its completion was out of date, complete it anew. */
   | {
       readonly type: 'answered';

@@ -56,6 +56,8 @@ export type Intent =
   | ({ readonly type: 'set-pause' } & PauseChange)
   /** Null: nobody mends it any more; known from level 9 on. */
   | { readonly type: 'take-job'; readonly name: string; readonly untilMs: number | null }
+  /** Known from level 10 on. */
+  | { readonly type: 'unquarantine-job'; readonly name: string }
   /** Null: it is deleted; known from level 4 on. */
   | ({ readonly type: 'set-limit' } & LimitChange)
   /** Known from level 8 on. */

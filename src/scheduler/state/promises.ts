@@ -12,6 +12,7 @@ import type { NewFire } from './fires.ts';
 import { pausesNow } from './held-runs.ts';
 import { runsThatWaitLong } from './long-waits.ts';
 import type { Check } from './message-rows.ts';
+import { containUnlessSuspended } from './quarantine.ts';
 import { keys } from './row-keys.ts';
 import type { JobRow, RunRow } from './rows.ts';
 import { LONG_WAIT_MS } from './start-by.ts';
@@ -56,23 +57,30 @@ export function watchWait({ state }: Applying, { uid, job }: JobRow, fromMs: num
 /** Two leaders may both say that a time has come, or that a run is slow: the first one counts. */
 export function applyChecks(applying: Applying, command: Extract<Command, { type: 'check-times' }>): void {
   const { checks, slow, held = [] } = command;
-  const { state, loggedMs } = applying;
+  const { state } = applying;
   for (const key of checks) {
     const row = state.has(key) ? jobRow(state, keys.uidAtEnd(key)) : undefined;
-    if (row === undefined) continue;
-    const due = takeChecks(state, row.uid, ({ atMs }) => atMs <= loggedMs);
-    for (const what of new Set(due.map((check) => check.what)))
-      if (what !== 'waiting' || !held.includes(row.uid))
-        tellCheck(applying, row, due.findLast((check) => check.what === what) as Check);
+    if (row !== undefined) containUnlessSuspended(applying, row.uid, () => tellDueChecks(applying, row, held));
   }
-  for (const { run: id, limitMs } of slow) {
-    const [uid, key] = partsOfRun(id);
-    const row = jobRow(state, uid);
-    const run = state.get<RunRow>(keys.run(uid, key));
-    if (row === undefined || run?.state !== 'running' || run.isSlow === true) continue;
-    patchRun(state, uid, key, { isSlow: true });
-    tell(applying, row, { happening: 'slow', nominalMs: run.scheduledAtMs, run: toldRun(state, run), limitMs });
-  }
+  for (const { run, limitMs } of slow)
+    containUnlessSuspended(applying, partsOfRun(run)[0], () => tellSlow(applying, run, limitMs));
+}
+
+function tellDueChecks(applying: Applying, row: JobRow, held: readonly string[]): void {
+  const due = takeChecks(applying.state, row.uid, ({ atMs }) => atMs <= applying.loggedMs);
+  for (const what of new Set(due.map((check) => check.what)))
+    if (what !== 'waiting' || !held.includes(row.uid))
+      tellCheck(applying, row, due.findLast((check) => check.what === what) as Check);
+}
+
+function tellSlow(applying: Applying, id: string, limitMs: number): void {
+  const { state } = applying;
+  const [uid, key] = partsOfRun(id);
+  const row = jobRow(state, uid);
+  const run = state.get<RunRow>(keys.run(uid, key));
+  if (row === undefined || run?.state !== 'running' || run.isSlow === true) return;
+  patchRun(state, uid, key, { isSlow: true });
+  tell(applying, row, { happening: 'slow', nominalMs: run.scheduledAtMs, run: toldRun(state, run), limitMs });
 }
 
 /** Of several broken promises that are found together, after nobody has led for a while, the last one is told. */

@@ -39,6 +39,7 @@ export function jobView(source: RowSource, row: JobRow): JobView {
     ...(status.startedRuns > 0 ? { startedRuns: status.startedRuns } : {}),
     ...(row.by === undefined ? {} : { by: row.by }),
     ...(status.taken === null ? {} : { taken: status.taken }),
+    ...(status.quarantine === null ? {} : { quarantine: status.quarantine }),
     ...parentsView(source, row, status),
   };
 }

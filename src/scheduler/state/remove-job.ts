@@ -5,7 +5,7 @@
  */
 import { executionIdOf } from '../../jobs/ids.ts';
 import { isFinished } from '../../jobs/run.ts';
-import { type Applying, moveDue, noteSubjects, statusRow } from './applying.ts';
+import { type Applying, linkedRun, moveDue, noteSubjects, statusRow } from './applying.ts';
 import { countInBatch } from './batches.ts';
 import { countCalendars } from './calendars.ts';
 import { takeChecks } from './checks.ts';
@@ -15,6 +15,7 @@ import { isAtLevel } from './feature-level.ts';
 import type { PurgeRow } from './gone-rows.ts';
 import { leaveUnits } from './held-units.ts';
 import { attemptsOfTarget, isLarge, LOOKED_AT_MAX } from './large-run.ts';
+import { contain, endQuarantine } from './quarantine.ts';
 import { keys } from './row-keys.ts';
 import type { ExecutionRow, FinishedRow, FireRow, JobRow, RunRow } from './rows.ts';
 import { freeKey } from './run-keys.ts';
@@ -27,6 +28,7 @@ export function removeJob(applying: Applying, row: JobRow): void {
   const { state, events } = applying;
   const { uid } = row;
   const status = statusRow(state, uid);
+  endQuarantine(applying, uid);
   takeChecks(state, uid, () => true);
   moveDue(applying, uid, status.nextMs, null);
   detachFromParent(applying, row);
@@ -49,7 +51,8 @@ export function removeJob(applying: Applying, row: JobRow): void {
     fireHead: status.fireHead,
     generation: status.generation,
   });
-  purge(applying, uid);
+  // A job with inconsistent rows can still be deleted.
+  contain(applying, undefined, () => purge(applying, uid));
   events.push({ type: 'job-deleted', uid, name: row.job.name, hasOpenRuns: status.openRuns > 0 });
 }
 
@@ -82,6 +85,7 @@ function purgeOne(applying: Applying, uid: string, row: PurgeRow): { rest: Purge
   }
   const { delayedHead, ...others } = row;
   if (delayedHead !== undefined) {
+    if (linkedRun(state, uid, delayedHead) === null) return { rest: others, removed: 1 };
     const run = state.get<RunRow>(keys.run(uid, delayedHead)) as RunRow;
     freeKey(applying, run);
     dropLine(state, run);

@@ -98,6 +98,8 @@ const META: Readonly<Record<keyof MetaRow, 'backup' | 'own'>> = {
   triggers: 'backup',
   later: 'backup',
   zoneVersion: 'backup',
+  quarantined: 'backup',
+  applyFailedMs: 'own',
   shortage: 'own',
   pauses: 'backup',
   limits: 'backup',

@@ -22,6 +22,7 @@ export const keys = {
   open: (execution: string) => `open/${execution}`,
   held: (run: string) => `held/${run}`,
   wait: (run: string, ordinal: number | null) => (ordinal === null ? `wait/${run}` : `wait/${run}/${ordinal}`),
+  waitsOfJob: (uid: string): [from: string, to: string] => [`wait/${uid}-`, `wait/${uid}.`],
   finished: (uid: string, number: number) => `finished/${uidKey(uid)}/${padded(number, 12)}`,
   failed: (uid: string, number: number) => `failed/${uidKey(uid)}/${padded(number, 12)}`,
   ended: (finishedMs: number, run: string) => `ended/${padded(finishedMs, 15)}/${run}`,

@@ -65,6 +65,10 @@ export interface MetaRow extends ClusterLevel {
   readonly calendarJobs?: Readonly<Record<string, number>>;
   /** Rows in `later/…`. Absent: there never were any. Known from level 9 on. */
   readonly later?: number;
+  /** The number of quarantined jobs; absent if there are none. */
+  readonly quarantined?: number;
+  /** Logged time of the last contained failure that concerned no job. */
+  readonly applyFailedMs?: number;
   /** Absent while the servers have room enough. */
   readonly shortage?: ClusterShortage;
   /** Of more than one job; those that are over lately are still here. Absent: there never were any. */

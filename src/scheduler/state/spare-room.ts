@@ -56,6 +56,7 @@ function addsRows(state: State, intent: Intent): boolean {
     case 'undrain-node':
     case 'set-pause':
     case 'take-job':
+    case 'unquarantine-job':
     case 'set-limit':
     case 'set-record':
     case 'note':

@@ -12,11 +12,12 @@
  * Files: `rows`, `command`, `event` (the protocol with itself), `apply*` (the rules), `fires` (the ledger), `requests`,
  * `reader` (views for clients), `complete` (intents to commands), `*-actor` (who runs all this).
  */
+import { CodedError, messageOf } from '../../base/errors.ts';
 import { crc32Of, mix32 } from '../../base/hash.ts';
 import type { SharedPause } from '../../jobs/pause.ts';
 import type { SharedLimit } from '../../jobs/shared-limit.ts';
 import type { Row, ScanRange, Storage, Write } from '../../store/storage.ts';
-import { checkLevel, KNOWN_LEVEL } from './feature-level.ts';
+import { checkLevel, isAtLevel, KNOWN_LEVEL } from './feature-level.ts';
 import { type Cell, KeptCells } from './kept-cells.ts';
 import { decodeRow, encodeRow } from './row-bytes.ts';
 import { keys } from './row-keys.ts';
@@ -53,6 +54,11 @@ interface Flush {
   readonly done: (error: Error | null) => void;
 }
 
+/** A cell's content before a change. */
+interface Undo extends Pick<Cell, 'row' | 'bytes'> {
+  readonly cell: Cell;
+}
+
 /** The row hash beside the meta row, not part of what is hashed. */
 export const HASH_KEY = 'hash';
 
@@ -74,6 +80,8 @@ export class State {
   /** Sum over all rows of a hash per row, modulo 2^32: equal rows, equal sum, in whatever order they came. */
   #rowHash: number;
   #scans = 0;
+  /** Changes made by the open transactions, oldest first; null outside a transaction. */
+  #undo: Undo[] | null = null;
   meta: MetaRow;
   /** The highest feature level at which this server can apply entries. */
   readonly knownLevel: number;
@@ -125,12 +133,11 @@ export class State {
     this.#change(this.#cell(key), row);
   }
 
-  /**
-   * `put` for a key that cannot have a row yet, since an index or a counter makes it unique: the disk is not asked for
-   * an old one.
-   */
+  /** Inserts a new row, and throws if the key is taken. Below feature level 10 it overwrites, as released builds do. */
   create(key: string, row: StateRow): void {
-    this.#change(this.#cells.get(key) ?? this.#add(key, null), row);
+    const cell = this.#cells.get(key) ?? this.#load(key);
+    if (cell.row !== null && isAtLevel(this, 10)) throw new Error(`row ${key} already exists`);
+    this.#change(cell, row);
   }
 
   delete(key: string): void {
@@ -140,6 +147,26 @@ export class State {
   /** `delete` of a row that the caller knows to the letter: the disk is not asked for it. */
   remove(key: string, row: StateRow): void {
     this.#change(this.#cells.get(key) ?? this.#add(key, encodeRow(row)), null);
+  }
+
+  /** Runs `change`. If it throws, its changes to rows and to `meta` are rolled back. Transactions can be nested. */
+  transact(change: () => void): void {
+    const { meta } = this;
+    const outer = this.#undo;
+    const undo = outer ?? [];
+    const savepoint = undo.length;
+    this.#undo = undo;
+    try {
+      change();
+    } catch (error) {
+      // The cells stay dirty, so the next flush writes their old content again.
+      for (const { cell, row, bytes } of undo.splice(savepoint).reverse())
+        cell.row = row === undefined ? decodeStored(cell.key, bytes as Uint8Array) : row;
+      this.meta = meta;
+      throw error;
+    } finally {
+      this.#undo = outer;
+    }
   }
 
   /** Rows that have changed since the last flush began. */
@@ -275,9 +302,17 @@ export class State {
       known.isUsed = true;
       return known;
     }
-    const cell = this.#add(key, this.#storage.get(key) ?? null);
+    const cell = this.#load(key);
     this.#kept.keep(cell);
     return cell;
+  }
+
+  #load(key: string): Cell {
+    try {
+      return this.#add(key, this.#storage.get(key) ?? null);
+    } catch (error) {
+      throw unreadable(key, error);
+    }
   }
 
   /** As the disk has it. */
@@ -301,6 +336,7 @@ export class State {
   #change(cell: Cell, row: StateRow | null): void {
     // The flush writes what was there when it began.
     if (cell.isAwaited) this.#carry(cell, this.#encoding as Flush);
+    this.#undo?.push({ cell, row: cell.row, bytes: cell.bytes });
     cell.row = row;
     cell.bytes = undefined;
     if (cell.isDirty) return;
@@ -331,9 +367,23 @@ export class State {
 
 function rowOf(cell: Cell): StateRow | null {
   if (cell.row !== undefined) return cell.row;
-  cell.row = decodeRow(cell.bytes as Uint8Array);
+  cell.row = decodeStored(cell.key, cell.bytes as Uint8Array);
   cell.bytes = undefined;
   return cell.row;
+}
+
+function decodeStored(key: string, bytes: Uint8Array): StateRow {
+  try {
+    return decodeRow(bytes);
+  } catch (error) {
+    throw unreadable(key, error);
+  }
+}
+
+/** I/O errors and corrupt rows are local to one server. They have a code, which tells `apply` not to contain them. */
+function unreadable(key: string, cause: unknown): CodedError {
+  if (cause instanceof CodedError) return cause;
+  return new CodedError('storage-failed', `row ${key} cannot be read: ${messageOf(cause)}`, { cause });
 }
 
 export function readMeta(storage: Pick<Storage, 'get'>): MetaRow {

@@ -57,6 +57,16 @@ export interface StatusRow {
   readonly arrived: readonly Arrival[];
   /** By its schedule, of a job with `max_runs`; known from level 9 on. */
   readonly startedRuns: number;
+  /** Set when `apply` has failed for this job (`quarantine.ts`). */
+  readonly quarantine: Quarantine | null;
+}
+
+export interface Quarantine {
+  readonly sinceMs: number;
+  /** Log index of the first entry that failed. */
+  readonly index: number;
+  /** The command types that have failed, in the order of their first failure. */
+  readonly commands: readonly string[];
 }
 
 /** Over with the next success of the job, or at `untilMs`. */
@@ -99,4 +109,5 @@ export const NEW_STATUS: StatusRow = {
   startedRuns: 0,
   delayedRuns: 0,
   delayedHead: null,
+  quarantine: null,
 };

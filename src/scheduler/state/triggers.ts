@@ -23,6 +23,7 @@ export function decideTrigger({ state, loggedMs }: Applying, { uid, job }: JobRo
   }
   const pauses = pausesOf(job, statusRow(state, uid).paused, state.pauses);
   if (heldUntilMs(pauses) >= loggedMs) return { outcome: 'skipped', reason: 'paused' };
+  if (statusRow(state, uid).quarantine !== null) return { outcome: 'missed', reason: 'quarantined' };
   if (isInTheWay) return { outcome: 'skipped', reason: 'overlap' };
   const hasRoom = !isScarce(state) && state.meta.waits < state.meta.settings.pendingRunsMax;
   return hasRoom ? { outcome: 'open', reason: '' } : { outcome: 'missed', reason: 'shed' };

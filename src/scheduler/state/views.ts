@@ -7,7 +7,7 @@ import type { Label, Pause } from '../../jobs/pause.ts';
 import type { Cause, Lack, LeftOut, RunChange, RunState } from '../../jobs/run.ts';
 import type { Units } from '../../jobs/shared-limit.ts';
 import type { Arrival } from './arrivals.ts';
-import type { Taken } from './status-row.ts';
+import type { Quarantine, Taken } from './status-row.ts';
 
 /** `by`: who changed the job last. */
 export interface JobView extends Signed {
@@ -39,6 +39,7 @@ export interface JobView extends Signed {
   readonly arrived?: readonly Arrival[];
   /** Who mends what is wrong with it; one whose `untilMs` is past is over. Absent: nobody does. */
   readonly taken?: Taken;
+  readonly quarantine?: Quarantine;
   /** Of a child: what became of the newest successes of its parent; absent where nothing is recorded of any. */
   readonly triggered?: TriggerView;
   /** Since when its oldest open run waits for a place; null: none does. Absent in the answer to a change. */

@@ -5,6 +5,8 @@
 
 import type { Actor, ActorContext, ActorRef, AskOutcome, Reply } from '../../actors/actor.ts';
 import { CodedError } from '../../base/errors.ts';
+import { rateLimited } from '../../base/rate-limited.ts';
+import type { Log } from '../../base/telemetry.ts';
 import type { Entry, RaftAnswer, RaftEvent, RaftRequest, Standing } from '../../raft/raft-protocol.ts';
 import { apply } from '../state/apply.ts';
 import { jobNamed } from '../state/applying.ts';
@@ -93,6 +95,7 @@ export interface StateOptions {
 
 /** No slice of applying holds up its thread for longer. */
 const SLICE_MS = 5;
+const FAILURE_LINES_PER_MINUTE = 20;
 const READERS_MAX = 10_000;
 /** Raft answers sooner, by its own election timeout; this is for one that does not. */
 export const READ_INDEX_MS = 4_000;
@@ -120,6 +123,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
   #isContinuing = false;
   #commitIndex: number;
   readonly #storing: Storing;
+  readonly #failureLog: Pick<Log, 'error'>;
   /** Linearizable reads for which raft is to be asked next. */
   #readers: Reader[] = [];
   /** Reads of jobs that wait until this server has applied an index. */
@@ -130,6 +134,9 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     this.#options = options;
     this.#context = context;
     this.#commitIndex = options.state.meta.appliedIndex;
+    this.#failureLog = rateLimited(context.log, context.clock, FAILURE_LINES_PER_MINUTE, 'error');
+    // Initialise to 0 so that `increase()` sees the first failure.
+    context.metrics.count('carillon_internal_errors_total', {}, 0);
     this.#storing = new Storing({
       state: options.state,
       clock: context.clock,
@@ -220,12 +227,21 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
       // Costs no more than a flush, which then has the rows encoded already.
       if (isNoted(loggedMs, state.meta.loggedMs)) onNoted({ index: entry.index, hash: state.rowHash() });
       onApplied?.(entry, events);
-      for (const event of events) all.push(event);
+      for (const event of events) {
+        if (event.type === 'apply-failed') this.#reportFailure(event);
+        all.push(event);
+      }
       // Each time: one entry may hold five hundred results.
       if (clock.monotonic() - startMs >= SLICE_MS) break;
     }
     if (this.#next > first) this.#options.raft().send({ type: 'applied', index: state.meta.appliedIndex });
     return all;
+  }
+
+  #reportFailure({ index, command, job, stack }: Extract<StateEvent, { type: 'apply-failed' }>): void {
+    this.#context.metrics.count('carillon_internal_errors_total');
+    const consequence = job === null ? '' : ', and its job is quarantined';
+    this.#failureLog.error(`internal error: a change was rolled back${consequence}`, { job, index, command, stack });
   }
 
   #tell(events: readonly StateEvent[]): void {
@@ -319,6 +335,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
   #tellProgress(changes?: Changes): void {
     const { meta } = this.#options.state;
     this.#context.metrics.gauge('carillon_jobs', meta.jobs);
+    this.#context.metrics.gauge('carillon_quarantined_jobs', meta.quarantined ?? 0);
     this.#context.metrics.gauge('carillon_pending_runs', meta.waits);
     this.#context.metrics.gauge('carillon_delayed_runs', meta.later ?? 0);
     const progress: Progress = {

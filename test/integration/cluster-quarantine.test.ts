@@ -1,0 +1,68 @@
+/** A bug in `apply` on three real servers. */
+import assert from 'node:assert/strict';
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { Cluster } from '../helpers/cluster.ts';
+import { MAIN_COMMAND, metricOf, temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { assertNoHole, type Fire, firstSecondMs, readFires } from '../helpers/fires.ts';
+
+/** The outcomes of a job, once every scheduled time up to `untilMs` has one. */
+function firesUntil(cluster: Cluster, job: string, untilMs: number): Promise<readonly Fire[]> {
+  return until(`${job} has all its outcomes`, async () => {
+    const fires = await readFires(cluster, job);
+    const firstOpen = fires.findIndex(({ outcome }) => outcome === 'open');
+    const ended = firstOpen === -1 ? fires : fires.slice(0, firstOpen);
+    const { last, scheduled_at: at = last } = ended.at(-1) ?? {};
+    return Date.parse(String(at)) >= untilMs ? ended : undefined;
+  });
+}
+
+test('a throw in apply quarantines one job, while a job that is due every second misses no time', async (context) => {
+  const bug = join(await temporaryDirectory(), 'bug');
+  await writeFile(bug, '');
+  const preload = new URL(`./fixtures/planted-bug.js?while=${encodeURIComponent(bug)}`, import.meta.url).href;
+  const [node, ...main] = MAIN_COMMAND;
+  const command = ['env', `NODE_OPTIONS=--import=${preload}`, node, ...main] as const;
+  const cluster = await Cluster.start({ command, agents: { a1: 'role=any' } });
+  context.after(() => cluster.close());
+  await cluster.untilNewestLevel();
+  const put = async (name: string) => {
+    const job = { name, schedule: '* * * * * *', command: 'true', start_within: '1m' };
+    return (await cluster.call('POST', '/v1/jobs', { body: job, status: 201 })).body;
+  };
+  const [healthy, faulty] = [await put('healthy'), await put('faulty')];
+
+  for (const server of cluster.servers.values()) {
+    await until(
+      'the server warns',
+      async () => /1 job quarantined/.exec((await server.cli('health')).error) ?? undefined,
+    );
+    assert.equal(await metricOf(server, 'carillon_quarantined_jobs'), 1);
+    assert.equal(await metricOf(server, 'carillon_internal_errors_total'), 1);
+    assert.match(server.log(), /"level":"error".*"job":"faulty".*planted bug\\n +at /);
+  }
+  const server = cluster.anyServer;
+  assert.match((await server.cli('job', 'list')).out, /^faulty .* quarantined /m);
+  assert.match((await server.cli('job', 'why', 'faulty')).out, /has been quarantined since an internal error/);
+  assert.match((await server.cli('run', 'failures')).out, /^faulty .* quarantined after an internal error/m);
+  await cluster.call('POST', '/v1/jobs/faulty/run', { status: 409 });
+  const leader = await cluster.leader();
+  await cluster.stop(leader, 'SIGKILL');
+  await cluster.startServer(leader);
+  await firesUntil(cluster, 'healthy', Date.now());
+
+  await rm(bug);
+  await cluster.call('POST', '/v1/jobs/faulty/unquarantine', { status: 200 });
+
+  const endMs = Date.now() + 2_000;
+  const fires = await firesUntil(cluster, 'healthy', endMs);
+  assertNoHole(fires, firstSecondMs(healthy), endMs - 1_000);
+  assert.deepEqual(
+    fires.filter(({ outcome }) => outcome !== 'ran'),
+    [],
+  );
+  assertNoHole(await firesUntil(cluster, 'faulty', endMs), firstSecondMs(faulty), endMs - 1_000);
+  for (const each of cluster.servers.values())
+    assert.equal(await metricOf(each, 'carillon_state_comparisons_total{outcome="different"}'), 0);
+});

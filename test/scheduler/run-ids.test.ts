@@ -1,0 +1,56 @@
+/** Run ids are unique whatever request ids callers send. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { keys } from '../../src/scheduler/state/row-keys.ts';
+import { Machine, MINUTE_MS } from './machine.ts';
+
+function setup(): Machine {
+  const machine = new Machine();
+  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
+  machine.node('n1');
+  return machine;
+}
+
+function runToEnd(machine: Machine, requestId?: string): string {
+  const result = machine.submit({ type: 'run-job', name: 'mail' }, requestId);
+  assert.ok(result.type === 'run');
+  machine.finish(`${result.run.id}-0-1`, 'succeeded');
+  return result.run.id;
+}
+
+test('a request id that is used for a batch and then for a single run of a trimmed job creates a new run', () => {
+  const machine = setup();
+  machine.put({ name: 'mail', keepRuns: 1 });
+  const runs = Array.from({ length: 50 }, () => ({ terms: { delayMs: MINUTE_MS } }));
+  const batch = machine.submit({ type: 'run-jobs', name: 'mail', runs, isLast: true }, 'import');
+  assert.ok(batch.type === 'runs');
+  runToEnd(machine);
+  runToEnd(machine);
+
+  runToEnd(machine, 'import');
+
+  const states = batch.runs.map((outcome) => outcome.type === 'run' && machine.run(outcome.run.id)?.state);
+  assert.deepEqual(states, Array(50).fill('delayed'));
+});
+
+test('the id of a trimmed run is not used again', () => {
+  const machine = setup();
+  machine.put({ name: 'mail', keepRuns: 1 });
+  const first = runToEnd(machine, `order ${machine.state.meta.appliedIndex + 5}`);
+  runToEnd(machine);
+
+  assert.notEqual(runToEnd(machine, 'order'), first);
+});
+
+test('creating a row never overwrites one, whether it is cached or only on disk', () => {
+  const machine = setup();
+  const key = keys.later(5, 'id');
+  const create = () => machine.state.create(key, { type: 'later' });
+  create();
+
+  assert.throws(create, /already exists/);
+  machine.flush();
+  machine.state.replaceStorage(machine.state.storage);
+  assert.throws(create, /already exists/);
+});
