@@ -121,6 +121,7 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     ...(job.job.keepOutputBytes === JOB_DEFAULTS.keepOutputBytes ? {} : { keepOutputBytes: job.job.keepOutputBytes }),
     ...(job.job.streams === 'split' ? { isSplit: true } : {}),
     ...(job.job.background === 'end' ? { endsBackground: true } : {}),
+    ...(job.job.background === 'wait' ? { waitsForOutput: true } : {}),
     session: row.session,
     notBeforeMs: 0,
     startByMs: Math.max(row.startByMs, row.assignedMs + ORDER_MS),

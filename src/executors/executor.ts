@@ -47,6 +47,8 @@ export interface Task {
   readonly isSplit?: boolean;
   /** Processes that its first one has left running end with the attempt. Default: they live on. */
   readonly endsBackground?: boolean;
+  /** The attempt continues after its first process has exited, until no process holds its output open. */
+  readonly waitsForOutput?: boolean;
   /** Set if an earlier start of this node began the attempt, whose work lives elsewhere. Absent: the attempt begins now. */
   readonly begunAtMs?: number;
   /** The work goes on when its client ends: only a stop ends the work. Set by the executor. */

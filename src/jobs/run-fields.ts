@@ -186,10 +186,11 @@ export const RUN_FIELDS = {
   }),
   background: field({
     json: 'background',
-    kind: choice('leave', 'end'),
+    kind: choice('leave', 'end', 'wait'),
     standard: 'leave',
     meaning:
-      'whether processes that a `shell` job or a program has left running live on when its first process has ended, or end with it. What they print later is lost',
+      'what happens to processes that a `shell` job or a program leaves running when its first process exits. `leave`: they live on, and their later output is lost. `end`: they are terminated. `wait`: the run continues until no process holds its output open',
     level: 9,
+    valueLevels: { wait: 10 },
   }),
 } as const;

@@ -88,6 +88,40 @@ export function testProcesses(launcher: LauncherName): void {
     assert.match(note, /^carillon: ended with the first process of the run: .*sleep \(process/);
   });
 
+  test('with background: wait a run keeps the late output of a background process, and the exit code of the first', async () => {
+    const gate = await world.fifo();
+    const ended = run(shell, taskOf(line(`(read go < ${gate}; echo late) & exit 3`), { waitsForOutput: true }));
+    // Without the setting, the same kind of run has ended by now.
+    const other = await world.run('sleep 300 & echo $!');
+    process.kill(Number.parseInt(textOf(other), 10));
+
+    await world.run(`echo go > ${gate}`);
+    const ending = await ended;
+
+    assert.deepEqual([ending.outcome, ending.exitCode, textOf(ending)], ['failed', 3, 'late\n']);
+  });
+
+  test('with background: wait a stop terminates the process that holds the output open', async () => {
+    const fifo = await world.fifo();
+    const task = taskOf(line(`sleep 300 & echo $$ $! > ${fifo}`), { waitsForOutput: true });
+    const ended = run(shell, task);
+    const [first, holder] = textOf(await world.run(`cat ${fifo}`)).split(' ');
+    await death(Number(first));
+
+    shell.cancel(task.execution, 0);
+
+    assert.equal((await ended).outcome, 'cancelled');
+    await death(Number(holder));
+  });
+
+  test('with background: wait a service that has redirected its output does not hold the run', async () => {
+    const ending = await run(shell, taskOf(line('sleep 300 > /dev/null 2>&1 & echo $!'), { waitsForOutput: true }));
+
+    const pid = Number(textOf(ending));
+    assert.deepEqual([ending.outcome, isAlive(pid)], ['succeeded', true]);
+    process.kill(pid);
+  });
+
   test('a daemon that a job has started is a service once its run has ended', async () => {
     const ending = await world.run('setsid sleep 300 > /dev/null 2>&1 & echo $!');
 

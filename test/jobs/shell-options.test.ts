@@ -75,6 +75,7 @@ test('a put warns of a command that outlives its run, unless the job says that i
 
   assert.match(shellDoubts(job).join(), /^the run ends without waiting for "cloud-proxy"/);
   assert.deepEqual(shellDoubts({ ...job, background: 'end' }), []);
+  assert.deepEqual(shellDoubts({ ...job, background: 'wait' }), []);
   assert.deepEqual(shellDoubts({ ...job, executorConfig: { ...job.executorConfig, shell: 'false' } }), []);
 });
 

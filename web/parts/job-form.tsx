@@ -29,6 +29,7 @@ const KINDS = Object.entries<ExecutorKind>(EXECUTORS)
 const BACKGROUND = [
   ['leave', 'live on'],
   ['end', 'end with it'],
+  ['wait', 'keep the run going while they hold its output'],
 ] as const;
 
 const ON_CLOSED = [

@@ -16,6 +16,8 @@ export interface ChildWork {
   readonly isTriedAgain: boolean;
   /** Processes that its first one has left running end with it. */
   readonly endsBackground: boolean;
+  /** It continues after its first process has exited, until no process holds its output open. */
+  readonly waitsForOutput: boolean;
   /** Null: the end of it is all that is kept. */
   readonly kept: KeptOutput | null;
   /** Its standard output may hold messages (`program-messages.ts`). */

@@ -32,6 +32,7 @@ export function programWorkOf(
     ...{ execution, outputBytesMax, kept },
     isTriedAgain: task.isTriedAgain === true,
     endsBackground: task.endsBackground === true,
+    waitsForOutput: task.waitsForOutput === true,
     hasMessages: true,
     ...(task.masked === undefined ? {} : { masked: task.masked }),
     command: {

@@ -157,9 +157,9 @@ export function childWorkOf(
   const environment = { ...inherited, ...options.environment, ...taskEnvironment(task) };
   const instead = directoryInstead();
   const directory = instead === null ? options.directory : resolve(instead, options.directory);
-  const { isTriedAgain = false, endsBackground = false } = task;
+  const { isTriedAgain = false, endsBackground = false, waitsForOutput = false } = task;
   const kept = keptOutputOf(task, outputDirectory);
   const command = { ...options, environment, directory, graceMs, isSplit };
   const masked = task.masked === undefined ? {} : { masked: task.masked };
-  return { execution, outputBytesMax, kept, isTriedAgain, endsBackground, ...masked, command };
+  return { execution, outputBytesMax, kept, isTriedAgain, endsBackground, waitsForOutput, ...masked, command };
 }

@@ -292,6 +292,7 @@ export class ChildRun implements LaunchListener {
   #settle(processes: readonly ProcessFacts[], isInHurry = false): void {
     const exit = this.#exit;
     if (this.#isOver || this.#isDraining || exit === null) return;
+    if (this.#options.waitsForOutput && this.#openOutputs.size > 0) return;
     const left = this.#processes.allIn(processes);
     const isAll =
       this.#openOutputs.size === 0 ||

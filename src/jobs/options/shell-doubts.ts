@@ -25,7 +25,7 @@ export function shellDoubts({ executor, executorConfig, env, background }: Job):
     doubts.push(
       `cwd '${cwd.trim().slice(0, SHOWN_MAX)}' is taken as it stands, since no shell reads it: write the whole path`,
     );
-  const left = background === 'end' ? undefined : leftRunning(lineForShell(command, shell));
+  const left = background === 'end' || background === 'wait' ? undefined : leftRunning(lineForShell(command, shell));
   if (left !== undefined) {
     const shown = left.length > SHOWN_MAX ? `${left.slice(0, SHOWN_MAX)}…` : left;
     doubts.unshift(
