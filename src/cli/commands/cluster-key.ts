@@ -1,8 +1,9 @@
-/** `carillon cluster key` and `token`: the one secret of a cluster, and what clients get of it. They ask no server. */
+/** `carillon cluster key`, `token` and `publisher`: the one secret of a cluster, and what clients get of it. They ask no server. */
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { CodedError } from '../../base/errors.ts';
+import { DEFAULT_PUBLISHER, PUBLISHER_NAME, PUBLISHER_NAMES, publisherLogin } from '../nats-logins.ts';
 import { readKey, tokenOfKey } from '../secret-bytes.ts';
 import { fail } from './client-command.ts';
 
@@ -23,7 +24,20 @@ export function addKeyCommands(cluster: Command): void {
     .description('print the API token of a cluster whose servers were started with --join')
     .argument('<file>', 'the key of the cluster')
     .addHelpText('after', '\nExample:\n  export CARILLON_TOKEN=$(carillon cluster token carillon.key)')
-    .action((file: string) => tell(() => `${tokenIn(file)}\n`));
+    .action((file: string) => tell(() => `${tokenOfKey(keyIn(file))}\n`));
+  cluster
+    .command('publisher')
+    .description('print a NATS login that can only publish messages for jobs, for a cluster started with --join')
+    .argument('<file>', 'the key of the cluster')
+    .argument('[name]', 'one of the --nats-publishers of the servers', DEFAULT_PUBLISHER)
+    .addHelpText('after', '\nExample:\n  carillon cluster publisher carillon.key >publisher.env')
+    .action((file: string, name: string) => tell(() => publisherVariables(name, keyIn(file))));
+}
+
+function publisherVariables(name: string, key: Uint8Array): string {
+  if (!PUBLISHER_NAME.test(name)) throw new CodedError('invalid', `a publisher name has ${PUBLISHER_NAMES}`);
+  const { user, password, inboxPrefix } = publisherLogin(name, key);
+  return `NATS_USER=${user}\nNATS_PASSWORD=${password}\nNATS_INBOX_PREFIX=${inboxPrefix}\n`;
 }
 
 function makeKey(file: string | undefined): string {
@@ -43,7 +57,7 @@ function makeKey(file: string | undefined): string {
   );
 }
 
-function tokenIn(file: string): string {
+function keyIn(file: string): Uint8Array {
   let bytes: Uint8Array;
   try {
     bytes = readFileSync(file);
@@ -52,7 +66,7 @@ function tokenIn(file: string): string {
   }
   const key = readKey(bytes);
   if (typeof key === 'string') throw new CodedError('invalid', `${file} ${key}`);
-  return tokenOfKey(key.value);
+  return key.value;
 }
 
 function tell(act: () => string): void {

@@ -2,9 +2,10 @@
  * Settings of the `nats-server` beside a server, and how nodes get in. All passwords come from the cluster key. While the key is
  * changed, a node knows two: it uses its own, and lets others in with either.
  */
-import { createHmac } from 'node:crypto';
 import { isLoopbackHost } from '../../api/doors/http-guard.ts';
 import type { NatsDoor } from '../../cluster/nats-door.ts';
+import type { Channel } from '../../cluster/transport.ts';
+import { account, publisherLogin } from '../nats-logins.ts';
 import type { NodeSettings } from '../settings/table.ts';
 import type { Secrets } from './secrets.ts';
 
@@ -13,13 +14,8 @@ const ROUTE_PORTS = 2_000;
 
 export type PeerSettings = Pick<
   NodeSettings,
-  'natsPeers' | 'nodeName' | 'cluster' | 'natsTlsCa' | 'natsTlsCert' | 'natsTlsKey'
+  'natsPeers' | 'natsPublishers' | 'nodeName' | 'cluster' | 'natsTlsCa' | 'natsTlsCert' | 'natsTlsKey'
 >;
-
-interface Account {
-  readonly user: string;
-  readonly password: string;
-}
 
 /** How a node gets in. */
 export function peerDoor(peers: readonly string[], clusterKey: Uint8Array): NatsDoor {
@@ -34,7 +30,7 @@ export function natsConfig(
   port: number,
   life: string,
 ): string {
-  const { natsPeers, nodeName, cluster, natsTlsCa, natsTlsCert, natsTlsKey } = settings;
+  const { natsPeers, natsPublishers, nodeName, cluster, natsTlsCa, natsTlsCert, natsTlsKey } = settings;
   const clusterKeys = otherClusterKey === undefined ? [clusterKey] : [clusterKey, otherClusterKey];
   // A NATS server lets routes in by one password, so it is the one that dials which tries both.
   const routes = clusterKeys.flatMap((key) => {
@@ -48,6 +44,13 @@ export function natsConfig(
   const tls = natsTlsCert === '' ? {} : { tls: files };
   const host = natsPeers.every((peer) => isLoopbackHost(partsOf(peer)[0])) ? '127.0.0.1' : '0.0.0.0';
   const client = apiToken === null ? [] : [{ user: 'client', password: apiToken, permissions: CLIENT_MAY }];
+  const publishers = clusterKeys.flatMap((key) =>
+    natsPublishers.map((name) => {
+      const { inboxPrefix, ...login } = publisherLogin(name, key);
+      const publish = { deny: ['carillon.>', '$SRV.>', ...NATS_SUBJECTS] };
+      return { ...login, permissions: { publish, subscribe: [`${inboxPrefix}.>`] } };
+    }),
+  );
   const authorization = account('route', clusterKey);
   // NATS reads JSON as configuration.
   return JSON.stringify({
@@ -58,7 +61,7 @@ export function natsConfig(
     ping_interval: '3s',
     ping_max: 2,
     ...tls,
-    authorization: { users: [...clusterKeys.map((key) => account('node', key)), ...client] },
+    authorization: { users: [...clusterKeys.map((key) => account('node', key)), ...client, ...publishers] },
     cluster: { name: cluster, listen: `${host}:${port + ROUTE_PORTS}`, authorization, routes, ...tls },
   });
 }
@@ -68,17 +71,23 @@ export function ownerOf(serverName: string): string {
   return serverName.replace(/\..*$/s, '');
 }
 
-/** Clients ask, and cannot pretend to be a node. */
+/** The third token of every subject between nodes. A new channel does not compile until it is listed here. */
+const NODE_TOKENS: Readonly<Record<Channel | 'unheard', true>> = {
+  ...{ raft: true, bulk: true, exec: true, alive: true },
+  ...{ leader: true, forward: true, report: true, unheard: true },
+};
+const NODE_SUBJECTS = Object.keys(NODE_TOKENS).flatMap((token) => [`carillon.*.${token}`, `carillon.*.${token}.>`]);
+/** Inboxes, and the subjects of NATS itself. */
+const NATS_SUBJECTS = ['_INBOX.>', '_R_.>', '$SYS.>', '$JS.>'];
+
+/**
+ * Clients call the API and publish on job subjects, but cannot pose as a node. `deny` takes precedence over `allow` in NATS, so
+ * denying all of `carillon.>` would also deny the API.
+ */
 const CLIENT_MAY = {
-  publish: ['carillon.*.api.>', '$SRV.>'],
+  publish: { deny: [...NODE_SUBJECTS, 'carillon.*.events.>', ...NATS_SUBJECTS] },
   subscribe: ['_INBOX.>', 'carillon.*.events.>'],
 };
-
-/** Each key has a user of its own, since NATS knows one password for a user. */
-function account(purpose: 'node' | 'route', clusterKey: Uint8Array): Account {
-  const derived = (text: string) => createHmac('sha256', clusterKey).update(`nats ${text}`).digest('hex');
-  return { user: `${purpose}-${derived(`user ${purpose}`).slice(0, 8)}`, password: derived(purpose) };
-}
 
 export function partsOf(peer: string): readonly [host: string, port: number] {
   const colon = peer.lastIndexOf(':');

@@ -1,5 +1,6 @@
 /** Settings of the way to NATS, and of what comes in by it. */
 import { ROLES, type Role } from '../../jobs/role.ts';
+import { DEFAULT_PUBLISHER, PUBLISHER_NAME, PUBLISHER_NAMES } from '../nats-logins.ts';
 import { clustered, everywhere, REQUIRED, type Row, served, text } from './row.ts';
 import { JOIN_PORT, oneOf, readJoin, readNatsUrl, readPeers } from './text.ts';
 
@@ -34,6 +35,19 @@ export const NATS_SETTINGS = {
     meaning:
       'host names of all servers, in place of `nats-url`: each server starts the `nats-server` of its machine, and agents connect to any of them. The credentials come from the cluster key; clients log in as user `client` with the API token. Ports: 4222, and 6222 between the servers',
     read: readPeers,
+  },
+  'nats-publishers': {
+    key: 'natsPublishers',
+    placeholder: 'NAMES',
+    standards: { server: DEFAULT_PUBLISHER },
+    allowed: `comma-separated names of ${PUBLISHER_NAMES}`,
+    help: 'with --join or --nats-peers: NATS logins that can only publish messages for jobs',
+    meaning:
+      'with `join` or `nats-peers`: the NATS logins that can only [publish messages for jobs](../nats.md#publishers); the same on all servers. `carillon cluster publisher` prints their credentials',
+    read: (text): readonly string[] | undefined => {
+      const names = [...new Set(text.split(/[\s,]+/).filter((name) => name !== ''))];
+      return names.every((name) => PUBLISHER_NAME.test(name)) ? names : undefined;
+    },
   },
   'nats-creds': text('natsCreds', 'FILE', everywhere(''), {
     allowed: 'a credentials file',

@@ -1,0 +1,23 @@
+/** Logins for the `nats-server` beside a server. All are derived from the cluster key. */
+import { createHmac } from 'node:crypto';
+
+interface Account {
+  readonly user: string;
+  readonly password: string;
+}
+
+export const DEFAULT_PUBLISHER = 'default';
+/** Too short for the random token in the inbox of another client, which has 22 characters. */
+export const PUBLISHER_NAME = /^[a-z0-9][a-z0-9_-]{0,19}$/;
+export const PUBLISHER_NAMES = 'up to 20 lower-case letters, digits, - and _';
+
+/** Each key has a user of its own, since NATS knows one password for a user. */
+export function account(purpose: 'node' | 'route' | `publisher-${string}`, clusterKey: Uint8Array): Account {
+  const derived = (text: string) => createHmac('sha256', clusterKey).update(`nats ${text}`).digest('hex');
+  return { user: `${purpose}-${derived(`user ${purpose}`).slice(0, 8)}`, password: derived(purpose) };
+}
+
+/** A publisher can subscribe only below its `inboxPrefix`, so it cannot read the responses to other clients. */
+export function publisherLogin(name: string, clusterKey: Uint8Array): Account & { readonly inboxPrefix: string } {
+  return { ...account(`publisher-${name}`, clusterKey), inboxPrefix: `_INBOX.${name}` };
+}
