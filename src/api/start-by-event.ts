@@ -9,6 +9,7 @@ import type { Job, Json } from '../jobs/job.ts';
 import { kindOf } from '../jobs/options/executor-kinds.ts';
 import { fillText, keptAsText } from '../jobs/secrets/references.ts';
 import { startsBy } from '../jobs/starts-by.ts';
+import type { EventRun, RunOutcome } from '../scheduler/state/intent.ts';
 import { isSameToken } from './access/token-text.ts';
 import type { Submitted } from './backend/backend.ts';
 import type { Answer, ApiContext, Call } from './call.ts';
@@ -25,8 +26,10 @@ async function callHook(context: ApiContext, call: Call): Promise<Answer> {
   const secret = await secretOf(context, job === undefined ? '' : startsBy(job).webhookSecret);
   if (!isKnownTo(call, secret) || job === undefined)
     throw new CodedError('not-found', 'there is no such webhook: either the job or the secret is another one');
-  const started = await startByEvent(context, { ...call, requestId: call.hook?.delivery }, job);
-  const { run, isRepeated } = started;
+  return acceptedEvent(await startByEvent(context, { ...call, requestId: call.hook?.delivery }, job));
+}
+
+export function acceptedEvent({ run, isRepeated }: Extract<RunOutcome, { readonly type: 'run' }>): Answer {
   const repeated = isRepeated === true ? { repeated: true } : {};
   return { status: 202, headers: {}, body: { job: run.job, run: { id: run.id, state: run.state }, ...repeated } };
 }
@@ -54,23 +57,103 @@ function isKnownTo({ query, body, hook = {} }: Call, secret: string | null): boo
 }
 
 /** `call`: the message as its body, and an id that its repeats share. */
-export async function startByEvent(
+async function startByEvent(
   context: ApiContext,
   call: Pick<Call, 'name' | 'body' | 'requestId'> & { readonly by?: Caller },
   job: Job,
 ): Promise<Extract<Submitted, { readonly type: 'run' }>> {
   const { name, body, requestId } = call;
-  const change = body.byteLength === 0 ? {} : payloadOf(job, body);
-  const intent = {
-    ...({ type: 'run-job', name, isEvent: true } as const),
-    ...(Object.keys(change).length === 0 ? {} : { change }),
-  };
-  // Of any length, and never the request id of another client.
-  const own = requestId === undefined ? {} : { requestId: `event ${sha256Hex(requestId)}` };
+  const intent = { type: 'run-job', name, isEvent: true, ...changeOfEvent(job, body) } as const;
+  const own = requestId === undefined ? {} : { requestId: ownRequestId(requestId) };
   return done(await submit(context, { ...EMPTY, ...call, requestId: undefined, ...own }, intent, { body }), 'run');
 }
 
+export interface JobEvent {
+  readonly body: Uint8Array;
+  /** Shared by duplicates and retries of the event. */
+  readonly requestId: string;
+  readonly by: Caller;
+}
+
+export type EventOutcome =
+  | Extract<RunOutcome, { readonly type: 'run' }>
+  /** `isRepeated`: the event has started a run earlier, which is no longer kept. */
+  | { readonly type: 'failed'; readonly error: unknown; readonly isRepeated?: true };
+
+/** Leaves room in a log entry. */
+const BATCH_BYTES_MAX = 300_000;
+
+/**
+ * Submits events in order, as one log entry where the cluster supports it. Returns the outcomes of the first events, at least one:
+ * the rest did not fit in the entry, or came after an event for which the cluster had no room.
+ */
+export async function startByEvents(
+  context: ApiContext,
+  job: Job,
+  events: readonly JobEvent[],
+): Promise<readonly EventOutcome[]> {
+  const startAlone = (event: JobEvent): Promise<EventOutcome> =>
+    startByEvent(context, { ...event, name: job.name }, job).catch((error: unknown) => ({ type: 'failed', error }));
+  if (events.length === 1 || context.backend.facts().level < 10) return Promise.all(events.map(startAlone));
+  const prepared = prepareBatch(job, events);
+  const runs = prepared.flatMap((one) => ('type' in one ? [] : [one]));
+  const submitted = runs.length === 0 ? [] : await submitBatch(context, job.name, runs);
+  const outcomes: EventOutcome[] = [];
+  for (const one of prepared) {
+    const outcome = 'type' in one ? one : submitted.shift();
+    if (outcome === undefined) break;
+    outcomes.push(outcome);
+  }
+  return outcomes;
+}
+
+/** As many events as fit in one entry. An invalid one has its outcome already. */
+function prepareBatch(job: Job, events: readonly JobEvent[]): readonly (EventRun | EventOutcome)[] {
+  const prepared: (EventRun | EventOutcome)[] = [];
+  let bytes = 0;
+  for (const { body, requestId, by } of events) {
+    try {
+      const run = { requestId: ownRequestId(requestId), bodyHash: sha256Hex(body), by, ...changeOfEvent(job, body) };
+      bytes += Buffer.byteLength(JSON.stringify(run));
+      if (bytes > BATCH_BYTES_MAX && prepared.length > 0) break;
+      prepared.push(run);
+    } catch (error) {
+      prepared.push({ type: 'failed', error });
+    }
+  }
+  return prepared;
+}
+
+/** Each event has its own request id, so a retry can be batched differently. */
+async function submitBatch(context: ApiContext, name: string, events: readonly EventRun[]): Promise<EventOutcome[]> {
+  const call = { ...EMPTY, name, body: new Uint8Array(), by: { door: 'nats' } } as const;
+  try {
+    const { runs } = done(
+      await submit(context, call, { type: 'run-jobs', name, runs: [], isLast: true, events }),
+      'runs',
+    );
+    return runs.map((outcome) => {
+      if (outcome.type === 'run') return outcome;
+      const error = new CodedError(outcome.code, outcome.message);
+      // A missing job refuses the whole batch, so what is not found here is the run of an earlier copy.
+      return { type: 'failed', error, ...(outcome.code === 'not-found' ? { isRepeated: true } : {}) };
+    });
+  } catch (error) {
+    return events.map(() => ({ type: 'failed', error }));
+  }
+}
+
 const EMPTY = { query: {}, id: '' };
+
+/** Of any length, and never the request id of another client. */
+function ownRequestId(requestId: string): string {
+  return `event ${sha256Hex(requestId)}`;
+}
+
+function changeOfEvent(job: Job, body: Uint8Array): Pick<EventRun, 'change'> {
+  const change = body.byteLength === 0 ? {} : payloadOf(job, body);
+  return Object.keys(change).length === 0 ? {} : { change };
+}
 
 /** The sender is a stranger: whatever looks like the name of a secret stays text. */
 function payloadOf(job: Job, body: Uint8Array) {

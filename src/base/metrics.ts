@@ -239,6 +239,19 @@ export const METRICS: Readonly<Record<string, MetricRow>> = {
     '0: away. `api`: the NATS API; `raft`, `bulk`, `exec`: the way to the other nodes',
     'connection',
   ),
+  carillon_nats_messages_buffered: gauge(
+    'NATS messages for jobs that this server has received and the cluster has not accepted yet.',
+    'stays above 0 under backpressure or without a leader; these messages are lost if the server crashes',
+  ),
+  carillon_nats_messages_dropped_total: counter(
+    'NATS messages for jobs that started no run.',
+    'see [the reasons](../nats.md#bursts-and-dropped-messages); the log shows the job',
+    'reason',
+  ),
+  carillon_nats_subject_disconnects_total: counter(
+    'Disconnections from NATS while this server was subscribed to subjects of jobs.',
+    'each may have lost an unknown number of messages, for example if NATS disconnected a slow consumer',
+  ),
 
   carillon_slots: gauge(
     'Slots for executions on this node by state.',

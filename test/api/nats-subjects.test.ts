@@ -1,15 +1,19 @@
 /** Messages on subjects that jobs name, over a real NATS. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { headers as createHeaders } from 'nats';
+import { connect, headers as createHeaders } from 'nats';
+import { parseNatsAddress } from '../../src/api/doors/nats-address.ts';
+import { startNatsService } from '../../src/api/doors/nats-service.ts';
 import type { Fault } from '../../src/base/errors.ts';
+import { SystemClock } from '../../src/base/system-clock.ts';
+import { noMetrics } from '../../src/base/telemetry.ts';
 import { natsSubjects } from '../../src/jobs/nats-subjects.ts';
 import type { RunChange } from '../../src/jobs/run.ts';
 import { ALL_CHANGED } from '../../src/scheduler/storage/changes.ts';
 import { until } from '../helpers/dev-node.ts';
-import { isHeard } from '../helpers/nats-server.ts';
-import type { FakeBackend } from './fake-backend.ts';
-import { natsDoors } from './nats-door.ts';
+import { isHeard, startNatsServer } from '../helpers/nats-server.ts';
+import { FakeBackend, fakeContext } from './fake-backend.ts';
+import { codeOf, natsDoors } from './nats-door.ts';
 import { jobView } from './views.ts';
 
 const { world, setup } = natsDoors();
@@ -104,6 +108,93 @@ test('a server that leaves the group, or whose job names no subject any more, ta
   assert.ok(await isHeard(world.client, 'b.x'));
   service.setReady(false);
   await untilHeard('b.x', false);
+});
+
+test('a server subscribes to the subjects of jobs that were saved before it became ready', async () => {
+  const { backend, service } = await setup();
+  service.setReady(false);
+  await until('it has left', async () => (backend.listeners.size === 0 ? true : undefined));
+  put(backend, 'early', ['early']);
+
+  service.setReady(true);
+
+  await until('the server listens', async () => ((await isHeard(world.client, 'early')) ? true : undefined));
+  assert.match((await untilStarted(backend, 1))[0] ?? '', /^early /);
+});
+
+test('a burst of 3,000 messages starts a run each', async () => {
+  const { backend, request } = await setup();
+  put(backend, 'burst', ['burst']);
+  await until('the server listens', async () => ((await isHeard(world.client, 'burst')) ? true : undefined));
+  await untilStarted(backend, 1);
+  let open = (): void => {};
+  const gate = new Promise<void>((resolve) => {
+    open = resolve;
+  });
+  const submit = backend.submit.bind(backend);
+  backend.submit = (submission) => gate.then(() => submit(submission));
+  const payloads = Array.from({ length: 3_000 }, (_, place) => `n${place}`);
+
+  for (const payload of payloads) world.client.publish('burst', payload);
+  // The server reads its connection in order, so it has the whole burst when it responds.
+  await request('job.list');
+  open();
+
+  assert.deepEqual(
+    (await untilStarted(backend, 3_001)).slice(1),
+    payloads.map((payload) => `burst ${payload}`),
+  );
+});
+
+test('a request gets the run or the error as its response', async () => {
+  const { backend } = await setup();
+  put(backend, 'asked', ['asked']);
+  await until('the server listens', async () => ((await isHeard(world.client, 'asked')) ? true : undefined));
+
+  const accepted = await world.client.request('asked', 'a', { timeout: 20_000 });
+  backend.answer = { type: 'refused', code: 'conflict', message: 'another run is open' };
+  const refused = await world.client.request('asked', 'b', { timeout: 20_000 });
+
+  const { job, run } = accepted.json<{ job: string; run: object }>();
+  assert.deepEqual([codeOf(accepted), job, Object.keys(run)], ['', 'asked', ['id', 'state']]);
+  assert.deepEqual([codeOf(refused), refused.headers?.get('Nats-Service-Error')], ['409', 'another run is open']);
+  assert.equal(refused.json<{ code: string }>().code, 'conflict');
+});
+
+test('no response is sent to a subject of the cluster, where it would be an API request', async () => {
+  const { backend, cluster } = await setup();
+  put(backend, 'relay', ['relay']);
+  await until('the server listens', async () => ((await isHeard(world.client, 'relay')) ? true : undefined));
+  const reply = `carillon.${cluster}.api.job.list`;
+  const requests = world.client.subscribe(reply);
+
+  world.client.publish('relay', 'a', { reply });
+  await world.client.request('relay', 'b', { timeout: 20_000 });
+
+  assert.ok(started(backend).includes('relay a'));
+  assert.equal(requests.getReceived(), 0);
+  requests.unsubscribe();
+});
+
+test('a lost connection is counted, since NATS does not say how many messages it discarded', async (t) => {
+  const server = await startNatsServer();
+  const client = await connect({ servers: `127.0.0.1:${server.port}`, token: server.token, reconnect: false });
+  const backend = new FakeBackend();
+  let disconnects = 0;
+  const count = (name: string, _labels?: object, by = 1): void => {
+    if (name === 'carillon_nats_subject_disconnects_total') disconnects += by;
+  };
+  const context = fakeContext(backend, { clock: new SystemClock({ unref: true }), metrics: { ...noMetrics, count } });
+  const door = parseNatsAddress(server.url);
+  const service = startNatsService({ context, cluster: 'lost', nodeName: 'alpha', version: '0.1.0', door });
+  t.after(() => service.stop(0));
+  await service.connected;
+  put(backend, 'lost', ['lost']);
+  await until('the server listens', async () => ((await isHeard(client, 'lost')) ? true : undefined));
+
+  await server.stop('SIGKILL');
+
+  assert.equal(await until('it is counted', async () => disconnects || undefined), 1);
 });
 
 test('subjects of the cluster, of NATS, and two for one message are refused with what is allowed', () => {

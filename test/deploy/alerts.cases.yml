@@ -200,6 +200,32 @@ tests:
           - labels: ALERTS{alertname="CarillonNoLeader", alertstate="firing", cluster_name="test", job="carillon", severity="critical"}
             value: 1
 
+  - name: Lost NATS messages raise alerts, unless their job forbids overlap or is disabled
+    interval: 15s
+    input_series:
+      - series: 'carillon_nats_messages_dropped_total{job="carillon", instance="s1:8080", reason="buffer-full"}'
+        values: 0x20 1x20
+      - series: 'carillon_nats_messages_dropped_total{job="carillon", instance="s1:8080", reason="overlap"}'
+        values: 0+1x40
+      - series: 'carillon_nats_messages_dropped_total{job="carillon", instance="s1:8080", reason="disabled"}'
+        values: 0+1x40
+      - series: 'carillon_nats_messages_buffered{job="carillon", instance="s1:8080"}'
+        values: 10000x40
+      - series: 'carillon_nats_messages_buffered{job="carillon", instance="s2:8080"}'
+        values: 0x28 90000x4 0x7
+      - series: 'carillon_nats_subject_disconnects_total{job="carillon", instance="s1:8080"}'
+        values: 0x20 1x20
+    promql_expr_test:
+      - expr: count by (alertname, instance, reason) (ALERTS{alertstate="firing", alertname=~"CarillonNats.*"})
+        eval_time: 8m
+        exp_samples:
+          - labels: '{alertname="CarillonNatsMessagesDropped", instance="s1:8080", reason="buffer-full"}'
+            value: 1
+          - labels: '{alertname="CarillonNatsMessagesWait", instance="s1:8080"}'
+            value: 1
+          - labels: '{alertname="CarillonNatsSubjectsInterrupted", instance="s1:8080"}'
+            value: 1
+
   - name: All servers are gone
     interval: 15s
     input_series:

@@ -100,7 +100,16 @@ const INTENTS: IntentDraws = {
     weight: 4,
     level: 9,
     draw: (drawing) => {
-      const { random } = drawing;
+      const { random, state } = drawing;
+      if (isAtLevel(state, 10) && chance(random, 0.5)) {
+        // Few request ids, so that events repeat within and across batches.
+        const events = Array.from({ length: randomInteger(random, 1, LIST_MAX) }, () => ({
+          requestId: `event ${randomInteger(random, 0, 30)}`,
+          bodyHash: chance(random, 0.9) ? 'same' : 'other',
+          ...(chance(random, 0.5) ? { change: drawRunChange(drawing) } : {}),
+        }));
+        return { type: 'run-jobs', name: drawName(random), runs: [], isLast: true, events };
+      }
       const runs = Array.from({ length: randomInteger(random, 1, LIST_MAX) }, () => ({ terms: drawTerms(drawing) }));
       return { type: 'run-jobs', name: drawName(random), runs, isLast: chance(random, 0.9) };
     },

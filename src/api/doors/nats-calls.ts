@@ -107,12 +107,16 @@ export class NatsCalls {
     const headers = createHeaders();
     for (const [name, value] of Object.entries(answer.headers)) headers.set(name, shorten(value, 1_000));
     if (answer.isProblem === true) {
-      const { detail } = answer.body as { readonly detail: string };
-      message.respondError(answer.status, shorten(detail.replace(/[\r\n]+/g, ' '), 500), text, { headers });
+      message.respondError(answer.status, errorLineOf(answer), text, { headers });
     } else {
       message.respond(text, { headers });
     }
   }
+}
+
+/** The detail of a problem, for the header `Nats-Service-Error`. */
+export function errorLineOf({ body }: Answer): string {
+  return shorten((body as { readonly detail: string }).detail.replace(/[\r\n]+/g, ' '), 500);
 }
 
 /** What has a body of its own comes bare, every other call is an object of its name, id and query. */

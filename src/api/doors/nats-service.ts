@@ -38,7 +38,7 @@ export interface NatsService {
   readonly connected: Promise<void>;
   /** A server that is not ready leaves the queue group; see `nats-group.ts`. It is ready at the start. */
   setReady(isReady: boolean): void;
-  /** Leaves the group, waits up to `graceMs` for the calls that it answers, closes the connection. */
+  /** Leaves the group, submits buffered messages, waits up to `graceMs` for the calls that it answers, closes the connection. */
   stop(graceMs: number): Promise<void>;
 }
 
@@ -112,6 +112,7 @@ class Door implements NatsService {
     this.#retry?.cancel();
     this.#restart?.cancel();
     this.#change();
+    await this.#subjects?.close();
     await new Promise<void>((resolve) => {
       // A NATS that stands still confirms nothing.
       const timer = this.#options.context.clock.after(graceMs + LEAVE_MS, resolve);
@@ -161,6 +162,7 @@ class Door implements NatsService {
     switch (status.type) {
       case 'disconnect':
         this.#gauge(0);
+        this.#subjects?.noteDisconnect();
         if (!this.#isStopped) this.#log.warn('NATS is away', { server: status.server });
         return;
       case 'reconnect':

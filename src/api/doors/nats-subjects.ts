@@ -4,23 +4,27 @@
  *
  *   a job is put ──► the state's `subjectsIndex` ──► the change feed ──► here: subscribe, unsubscribe
  */
-import type { Msg, NatsConnection, Subscription } from 'nats';
-import { CodedError, messageOf } from '../../base/errors.ts';
+import { headers as createHeaders, type Msg, type MsgHdrs, type NatsConnection, type Subscription } from 'nats';
+import { messageOf } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
-import { pauseOn } from '../../base/pause-on.ts';
 import { rateLimited } from '../../base/rate-limited.ts';
 import type { Log } from '../../base/telemetry.ts';
-import type { ApiContext } from '../call.ts';
-import { startByEvent } from '../start-by-event.ts';
+import type { Answer, ApiContext } from '../call.ts';
+import { shorten, writeJson } from '../json-text.ts';
+import { type JobMessage, MessageBuffer } from './nats-buffer.ts';
+import { errorLineOf } from './nats-calls.ts';
 import { readNatsCaller } from './read-caller.ts';
 
-/** Messages that wait for their run to be accepted; further ones are dropped, and counted in the log. */
-const OPEN_MAX = 1_000;
-/** While nobody leads, a message is tried again for so long. */
-const PATIENCE_MS = 60_000;
 const RETRY_MS = 500;
 const LINES_PER_MINUTE = 6;
-const PASSING: ReadonlySet<string> = new Set(['no-leader', 'outcome-unknown', 'overloaded', 'deadline']);
+/** For NATS to confirm at shutdown that it sends no more messages. */
+const DRAIN_MS = 500;
+const DISCONNECTS = 'carillon_nats_subject_disconnects_total';
+/**
+ * The publisher chooses the reply subject, but the response is sent with the permissions of the server. On these subjects it would be
+ * an API request, a message between nodes, or a command to NATS.
+ */
+const RESERVED = /^(carillon\.|\$)/;
 
 export class JobSubjects {
   readonly #context: ApiContext;
@@ -33,18 +37,25 @@ export class JobSubjects {
   #stopListening: (() => void) | null = null;
   #index = 0;
   #reading: Promise<void> = Promise.resolve();
-  #open = 0;
+  readonly #buffer: MessageBuffer;
+  /** Kept after `use(null)`: buffered messages still get their responses. */
+  #responding: NatsConnection | null = null;
+  #drained: Promise<unknown> = Promise.resolve();
 
   constructor(context: ApiContext, queue: string) {
     this.#context = context;
     this.#queue = queue;
     this.#log = rateLimited(context.log, context.clock, LINES_PER_MINUTE);
+    this.#buffer = new MessageBuffer(context, (reply, answer) => this.#respond(reply, answer));
+    context.metrics.count(DISCONNECTS, {}, 0);
   }
 
   /** Null: this server takes no messages now. */
   use(connection: NatsConnection | null): void {
     if (this.#connection !== connection) {
-      for (const subscription of this.#subscriptions.values()) subscription.unsubscribe();
+      // Unlike `unsubscribe`, this still delivers the messages that NATS has already sent.
+      const draining = [...this.#subscriptions.values()].map((subscription) => subscription.drain());
+      this.#drained = Promise.allSettled(draining);
       this.#subscriptions.clear();
     }
     this.#connection = connection;
@@ -53,11 +64,34 @@ export class JobSubjects {
       this.#stopListening = null;
       return;
     }
+    this.#responding = connection;
     // At any change: a state that takes the place of this one is readable a moment after it is told.
     this.#stopListening ??= this.#context.backend.listen(() => {
       if (this.#context.backend.subjectsIndex() !== this.#index) this.#read();
     });
     this.#subscribe();
+    // In an idle cluster the next change may be far away.
+    this.#read();
+  }
+
+  /** NATS discards what it had queued for a lost connection, such as a slow consumer, and does not say how much that was. */
+  noteDisconnect(): void {
+    if (this.#subscriptions.size === 0) return;
+    this.#context.metrics.count(DISCONNECTS);
+    this.#log.warn('disconnected from NATS: messages on job subjects may have been lost');
+  }
+
+  /** Unsubscribes, and settles all buffered messages. */
+  async close(): Promise<void> {
+    this.use(null);
+    await new Promise<void>((resolve) => {
+      const timer = this.#context.clock.after(DRAIN_MS, resolve);
+      void this.#drained.then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+    await this.#buffer.close();
   }
 
   /** One after another; the next one sees what this one has missed. */
@@ -91,7 +125,7 @@ export class JobSubjects {
       if (this.#subscriptions.has(subject)) continue;
       const callback = (error: Error | null, message: Msg): void => {
         if (error !== null) this.#log.warn(`NATS does not let this server read ${subject}`, { error: error.message });
-        else for (const name of this.#jobs.get(subject) ?? []) void this.#start(name, message);
+        else for (const name of this.#jobs.get(subject) ?? []) this.#buffer.add(name, this.#copyOf(message));
       };
       this.#subscriptions.set(subject, connection.subscribe(subject, { queue: this.#queueOf(subject), callback }));
     }
@@ -102,35 +136,40 @@ export class JobSubjects {
     return /[*>]/.test(subject) ? `${this.#queue}-${sha256Hex(subject).slice(0, 16)}` : this.#queue;
   }
 
-  async #start(name: string, message: Msg): Promise<void> {
-    const about = { job: name, subject: message.subject };
-    if (this.#open >= OPEN_MAX) return this.#log.warn('a message was dropped: too many wait for their run', about);
-    this.#open += 1;
-    try {
-      await this.#startPatiently(name, message);
-    } catch (error) {
-      this.#log.warn('a message has started no run', { ...about, error: messageOf(error) });
-    } finally {
-      this.#open -= 1;
-    }
+  /** The data of a `Msg` is a view that would keep a whole chunk of the socket in memory. */
+  #copyOf(message: Msg): JobMessage {
+    const { subject, data, reply = '' } = message;
+    const headers = headersOf(message);
+    return {
+      subject,
+      reply: RESERVED.test(reply) ? '' : reply,
+      body: Buffer.from(data),
+      requestId: headers?.get('Nats-Msg-Id') || this.#context.makeRequestId(),
+      by: { ...readNatsCaller(undefined, headers?.get('Nats-Request-Info') || undefined), name: subject.slice(0, 100) },
+    };
   }
 
-  /** Under one request id, so that no try begins a second run. */
-  async #startPatiently(name: string, { subject, data, headers }: Msg): Promise<void> {
-    const { backend, clock, makeRequestId } = this.#context;
-    const requestId = headers?.get('Nats-Msg-Id') || makeRequestId();
-    const by = { ...readNatsCaller(undefined, headers?.get('Nats-Request-Info')), name: subject.slice(0, 100) };
-    const untilMs = clock.monotonic() + PATIENCE_MS;
-    for (;;) {
-      try {
-        const job = (await backend.jobToRun(name, false))?.job;
-        if (job !== undefined) await startByEvent(this.#context, { name, body: data, requestId, by }, job);
-        return;
-      } catch (error) {
-        const isPassing = error instanceof CodedError && PASSING.has(error.code);
-        if (!isPassing || clock.monotonic() >= untilMs) throw error;
+  /** Errors have the same headers as those of the API. */
+  #respond(reply: string, answer: Answer): void {
+    const headers = createHeaders();
+    try {
+      for (const [name, value] of Object.entries(answer.headers)) headers.set(name, value);
+      if (answer.isProblem === true) {
+        headers.set('Nats-Service-Error-Code', String(answer.status));
+        headers.set('Nats-Service-Error', errorLineOf(answer));
       }
-      await pauseOn(clock, RETRY_MS);
+      this.#responding?.publish(reply, writeJson(answer.body), { headers });
+    } catch (error) {
+      this.#log.warn('a response could not be sent', { reply: shorten(reply, 100), error: messageOf(error) });
     }
+  }
+}
+
+/** Malformed headers are ignored. An exception in a subscription callback would abort the parsing of the messages behind it. */
+function headersOf(message: Msg): MsgHdrs | undefined {
+  try {
+    return message.headers;
+  } catch {
+    return undefined;
   }
 }

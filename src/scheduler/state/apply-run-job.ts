@@ -14,10 +14,11 @@ import { addToBatch, newBatch } from './batches.ts';
 import type { Command } from './command.ts';
 import { putOff } from './delayed-runs.ts';
 import { isAtLevel } from './feature-level.ts';
-import type { Refusal, RunOutcome } from './intent.ts';
+import type { EventRun, Refusal, RunOutcome } from './intent.ts';
 import { isInPlace, setApart } from './made-up.ts';
 import { secretsFrom } from './put-level.ts';
 import { jobView, runView } from './reader.ts';
+import { callOf, dropOldAnswers, keepAnswer, repeatedAnswer } from './requests.ts';
 import { hasRoomToWait, tooManyDelayed, tooManyWait } from './room-to-wait.ts';
 import { keys } from './row-keys.ts';
 import type { JobRow, NameRow, RunRow } from './rows.ts';
@@ -27,6 +28,10 @@ import { NEVER_MS } from './start-by.ts';
 import type { RunView } from './views.ts';
 
 type RunJob = Extract<Command, { type: 'run-job' }>;
+type RunJobs = Extract<Command, { type: 'run-jobs' }>;
+
+/** Each event adds a request row, so a large batch removes more expired rows than other entries do. */
+const EVENTS_PER_SWEEP = 50;
 
 /** One run, as a call asks for it. */
 interface Asked
@@ -50,7 +55,8 @@ export function runJob(applying: Applying, command: RunJob): Applied {
 }
 
 /** What is wrong with one run keeps none of the others out. */
-export function runJobs(applying: Applying, command: Extract<Command, { type: 'run-jobs' }>): Applied {
+export function runJobs(applying: Applying, command: RunJobs): Applied {
+  if (command.events !== undefined) return runEvents(applying, command, command.events);
   const found = jobToRun(applying, command);
   if ('result' in found) return found;
   const { requestId, batch = newBatch(applying, found), isLast } = command;
@@ -59,6 +65,37 @@ export function runJobs(applying: Applying, command: Extract<Command, { type: 'r
   );
   const made = runs.filter((outcome) => outcome.type === 'run' && outcome.isRepeated !== true).length;
   addToBatch(applying, batch, { made, isLast });
+  return appliedRuns(batch, runs);
+}
+
+/** Stops after the first event for which there is no room, so that no later event overtakes it. */
+function runEvents(applying: Applying, command: RunJobs, events: readonly EventRun[]): Applied {
+  const found = jobToRun(applying, { ...command, isEvent: true });
+  if ('result' in found) return found;
+  const runs: RunOutcome[] = [];
+  for (const [place, event] of events.entries()) {
+    if (place % EVENTS_PER_SWEEP === EVENTS_PER_SWEEP - 1) dropOldAnswers(applying);
+    const outcome = runEvent(applying, found, event, `${command.request.callId} ${place}`);
+    runs.push(outcome);
+    if (outcome.type === 'refused' && outcome.code === 'overloaded') break;
+  }
+  return appliedRuns('', runs);
+}
+
+/** Uses the same request row as a `run-job` entry for this event, so duplicates are found across both. */
+function runEvent(applying: Applying, row: JobRow, event: EventRun, callId: string): RunOutcome {
+  const { by, bodyHash: _bodyHash, ...asked } = event;
+  const { request } = callOf({ ...event, intent: { type: 'run-job', name: row.job.name } }, callId);
+  const repeated = repeatedAnswer(applying.state, request);
+  if (repeated?.type === 'run') return { type: 'run', run: repeated.run, isRepeated: true };
+  if (repeated?.type === 'refused') return repeated;
+  const signed = { ...applying, signature: by === undefined ? {} : { by } };
+  const outcome = submitRun(signed, row, { ...asked, targets: [], isEvent: true, scope: request.scope });
+  if (outcome.type === 'run') keepAnswer(applying, request, { type: 'run', run: outcome.run.id });
+  return outcome;
+}
+
+function appliedRuns(batch: string, runs: readonly RunOutcome[]): Applied {
   const kept = runs.map((outcome) => (outcome.type === 'run' ? { ...outcome, run: outcome.run.id } : outcome));
   return { result: { type: 'runs', batch, runs }, answer: { type: 'runs', batch, runs: kept } };
 }

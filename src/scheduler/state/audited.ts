@@ -35,7 +35,11 @@ export function changesOf(
 ): readonly Done[] {
   if ('jobs' in before) return [...before.jobs].flatMap(([name, job]) => jobChange(name, job, jobNamed(state, name)));
   if (result.type === 'run') return [{ operation: operationOf(command), about: result.run.job, run: result.run.id }];
-  if (command.type === 'run-jobs') return [{ operation: operationOf(command), about: command.name }];
+  if (command.type === 'run-jobs') {
+    // Like a single event that is refused, a batch of refused events leaves no row.
+    const isRefused = result.type === 'runs' && result.runs.every(({ type }) => type === 'refused');
+    return command.events !== undefined && isRefused ? [] : [{ operation: operationOf(command), about: command.name }];
+  }
   if (result.type === 'jobs')
     return result.jobs.flatMap((noted) =>
       noted.type === 'job' ? [{ operation: operationOf(command), about: noted.job.job.name }] : [],
@@ -163,7 +167,7 @@ function operationOf(command: ClientCommand): string {
     case 'run-job':
       return command.isEvent === true ? 'hook' : 'run';
     case 'run-jobs':
-      return 'run-many';
+      return command.events === undefined ? 'run-many' : 'hook';
     case 'stop-run':
       return 'run-stop';
     case 'drain-node':

@@ -79,6 +79,13 @@ export interface ManyRuns {
   /** As the answer to the first part names it. */
   readonly batch?: string;
   readonly isLast: boolean;
+  /** In place of `runs`. They form no batch that a client could query. Known from level 10 on. */
+  readonly events?: readonly EventRun[];
+}
+
+/** An event that shares a log entry with others. It is deduplicated as if it had been submitted alone, as `run-job`. */
+export interface EventRun extends Pick<Submission, 'requestId' | 'bodyHash' | 'by'> {
+  readonly change?: RunChange;
 }
 
 export interface PauseChange {

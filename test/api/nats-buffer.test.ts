@@ -1,0 +1,222 @@
+/** The buffer for messages on job subjects, with the real state machine behind it. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Failed } from '../../src/api/backend/backend.ts';
+import {
+  type BufferLimits,
+  MessageBuffer,
+  RETRY_MS,
+  SHUTDOWN_MS,
+  UNAVAILABLE_MS,
+} from '../../src/api/doors/nats-buffer.ts';
+import { REPORT_MS } from '../../src/api/doors/nats-drops.ts';
+import { type Labels, type LogFields, noMetrics, silentLog } from '../../src/base/telemetry.ts';
+import type { Job } from '../../src/jobs/job.ts';
+import { DEFAULT_LIMITS } from '../../src/raft/state.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import type { Intent } from '../../src/scheduler/state/intent.ts';
+import { keys } from '../../src/scheduler/state/row-keys.ts';
+import type { JobRow } from '../../src/scheduler/state/rows.ts';
+import { VirtualClock } from '../base/virtual-clock.ts';
+import { Machine } from '../scheduler/machine.ts';
+import { FakeBackend, fakeContext } from './fake-backend.ts';
+
+interface Options {
+  readonly level?: number;
+  readonly job?: Partial<Job>;
+  readonly limits?: BufferLimits;
+}
+
+function setup({ level = KNOWN_LEVEL, job = {}, limits }: Options = {}) {
+  const machine = new Machine();
+  machine.state.meta = { ...machine.state.meta, featureLevel: level };
+  const uid = machine.put({ executor: 'http', executorConfig: { url: 'http://127.0.0.1/', method: 'POST' }, ...job });
+  const intents: Intent[] = [];
+  /** While `code` is set, submissions fail with it. The submission number `unknown` is applied, but its response is lost. */
+  const outage: { code: Failed['code'] | null; unknown?: number } = { code: null };
+  const backend = new FakeBackend();
+  backend.level = level;
+  backend.jobToRun = async (name) => (name === 'job' ? machine.state.get<JobRow>(keys.job(uid)) : undefined);
+  backend.submit = async (submission) => {
+    const { intent, requestId } = submission;
+    intents.push(intent);
+    if (outage.code !== null) return { type: 'failed', code: outage.code, message: outage.code };
+    machine.caller = submission;
+    const result = machine.submit(intent, requestId, machine.nextRequest());
+    machine.caller = {};
+    return intents.length === outage.unknown ? { type: 'failed', code: 'outcome-unknown', message: 'lost' } : result;
+  };
+  const clock = new VirtualClock();
+  const dropped: Record<string, number> = {};
+  const count = (_name: string, { reason = '' }: Labels = {}, by = 1): void => {
+    if (by > 0) dropped[reason] = (dropped[reason] ?? 0) + by;
+  };
+  const warnings: (LogFields | undefined)[] = [];
+  const log = { ...silentLog, warn: (_text: string, fields?: LogFields) => void warnings.push(fields) };
+  const responses = new Map<string, { status: number; run?: { id: string } }>();
+  const context = fakeContext(backend, { clock, log, metrics: { ...noMetrics, count } });
+  const buffer = new MessageBuffer(
+    context,
+    (reply, { status, body }) => {
+      assert.ok(!responses.has(reply));
+      responses.set(reply, { ...(body as object), status });
+    },
+    limits,
+  );
+  let sent = 0;
+  const publish = (bodies: readonly (string | Uint8Array)[], name = 'job'): void => {
+    for (const body of bodies) {
+      const id = String(sent++);
+      buffer.add(name, { subject: 'orders', reply: id, requestId: id, body: Buffer.from(body), by: { door: 'nats' } });
+    }
+  };
+  const pass = async (ms = 0): Promise<void> => {
+    await nextTurn();
+    for (let passedMs = 0; passedMs < ms; passedMs += RETRY_MS) {
+      clock.advance(RETRY_MS);
+      await nextTurn();
+    }
+  };
+  const statuses = () => Array.from({ length: sent }, (_, place) => responses.get(String(place))?.status);
+  /** In the order in which the runs were created. */
+  const payloads = () =>
+    machine
+      .openRuns(uid)
+      .toSorted((left, right) => left.group.localeCompare(right.group))
+      .map((run) => run.change?.executorConfig?.['body']);
+  return { machine, buffer, intents, outage, dropped, warnings, publish, pass, statuses, payloads };
+}
+
+function numbers(count: number): readonly string[] {
+  return Array.from({ length: count }, (_, place) => `n${place}`);
+}
+
+test('a burst is submitted in batches, and starts its runs in order', async () => {
+  const { intents, dropped, publish, pass, statuses, payloads } = setup();
+
+  publish(numbers(1_201));
+  await pass();
+
+  assert.deepEqual(payloads(), numbers(1_201));
+  assert.deepEqual([...new Set(statuses())], [202]);
+  assert.deepEqual([intents.length, dropped], [7, {}]);
+});
+
+test('at level 9 each message is submitted alone, and none is dropped', async () => {
+  const { intents, publish, pass, payloads } = setup({ level: 9 });
+
+  publish(numbers(1_201));
+  await pass();
+
+  assert.deepEqual(payloads(), numbers(1_201));
+  assert.deepEqual([...new Set(intents.map(({ type }) => type))], ['run-job']);
+});
+
+test('a batch of large messages fits in a log entry', async () => {
+  const { intents, publish, pass, payloads } = setup();
+
+  publish(Array.from({ length: 30 }, () => '€'.repeat(20_000)));
+  await pass();
+
+  assert.equal(payloads().length, 30);
+  assert.ok(intents.every((intent) => Buffer.byteLength(JSON.stringify(intent)) < DEFAULT_LIMITS.entryBytesMax));
+});
+
+test('under backpressure messages wait without a time limit, and keep their order', async () => {
+  const { machine, dropped, publish, pass, payloads } = setup();
+  machine.submit({ type: 'set-settings', settings: { pendingRunsMax: 100 } });
+
+  publish(numbers(300));
+  await pass(2 * UNAVAILABLE_MS);
+  const accepted = payloads().length;
+  machine.submit({ type: 'set-settings', settings: { pendingRunsMax: 1_000 } });
+  await pass(RETRY_MS);
+
+  assert.deepEqual([accepted, dropped], [90, {}]);
+  assert.deepEqual(payloads(), numbers(300));
+});
+
+test('a batch whose outcome was unknown starts no run twice', async () => {
+  const { outage, intents, publish, pass, statuses, payloads } = setup();
+  outage.unknown = 2;
+
+  publish(numbers(5));
+  await pass(RETRY_MS);
+
+  assert.deepEqual(payloads(), numbers(5));
+  assert.deepEqual([intents.length, statuses()], [4, [202, 202, 202, 202, 202]]);
+});
+
+test('without a leader each message waits for a minute', async () => {
+  const { outage, dropped, publish, pass, statuses, payloads } = setup();
+  outage.code = 'no-leader';
+
+  publish(['old', 'old']);
+  await pass(UNAVAILABLE_MS / 2);
+  publish(['young']);
+  await pass(UNAVAILABLE_MS / 2);
+  outage.code = null;
+  await pass(RETRY_MS);
+
+  assert.deepEqual([statuses(), payloads(), dropped], [[503, 503, 202], ['young'], { unavailable: 2 }]);
+});
+
+test('the buffer is bounded by count and by bytes, and has room again afterwards', async () => {
+  const { dropped, warnings, publish, pass, statuses } = setup({ limits: { messages: 3, bytes: 1_000 } });
+
+  publish(['a'.repeat(600), 'b'.repeat(600), 'c', 'd', 'e']);
+  await pass(REPORT_MS);
+  publish(['f'.repeat(900)]);
+  await pass();
+
+  assert.deepEqual([statuses(), dropped], [[202, 429, 202, 202, 429, 202], { 'buffer-full': 2 }]);
+  assert.deepEqual(
+    warnings.map((fields) => [fields?.['job'], fields?.['reason'], fields?.['count']]),
+    [['job', 'buffer-full', 2]],
+  );
+});
+
+test('a bad message is dropped with its reason, and the rest of its batch is accepted', async () => {
+  const { dropped, publish, pass, statuses } = setup();
+
+  publish(['a', 'b', 'x'.repeat(70_000), Uint8Array.of(0xff, 0, 0x80), 'c']);
+  publish(['d'], 'deleted');
+  await pass();
+
+  assert.deepEqual(statuses(), [202, 202, 400, 400, 202, 404]);
+  assert.deepEqual(dropped, { 'too-large': 1, invalid: 1, refused: 1 });
+});
+
+test('drops that the job asks for have reasons of their own', async () => {
+  const [forbidding, disabled] = [setup({ job: { concurrency: 'forbid' } }), setup({ job: { disabled: true } })];
+
+  for (const { publish } of [forbidding, disabled]) publish(numbers(3));
+  await disabled.pass();
+
+  assert.deepEqual([forbidding.statuses(), forbidding.dropped], [[202, 409, 409], { overlap: 2 }]);
+  assert.deepEqual([disabled.statuses(), disabled.dropped], [[404, 404, 404], { disabled: 3 }]);
+});
+
+test('shutdown submits what is buffered', async () => {
+  const { buffer, publish, payloads } = setup();
+  publish(numbers(500));
+
+  await buffer.close();
+
+  assert.equal(payloads().length, 500);
+});
+
+test('shutdown drops and logs what the cluster does not accept in time', async () => {
+  const { buffer, outage, dropped, warnings, publish, pass, statuses } = setup();
+  outage.code = 'overloaded';
+  publish(numbers(2));
+
+  await Promise.all([buffer.close(), pass(SHUTDOWN_MS)]);
+
+  assert.deepEqual([statuses(), dropped], [[503, 503], { shutdown: 2 }]);
+  assert.deepEqual(
+    warnings.map((fields) => [fields?.['reason'], fields?.['count']]),
+    [['shutdown', 2]],
+  );
+});

@@ -1,0 +1,133 @@
+/** Messages for jobs in a `--join` cluster, and the permissions of those who publish them. */
+import assert from 'node:assert/strict';
+import { dirname, join } from 'node:path';
+import { test } from 'node:test';
+import { type ConnectionOptions, connect, headers as createHeaders } from 'nats';
+import { Subjects } from '../../src/cluster/nats-transport.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { beginNode, carillon, temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { insist } from '../helpers/insist.ts';
+import { findNatsServer } from '../helpers/nats-server.ts';
+
+/** Above those of `cluster-peers.test.ts`; routes listen 2,000 higher. */
+const PORT = 7_900 + 3 * (process.pid % 30);
+const PEERS = [0, 1, 2].map((place) => `127.0.0.1:${PORT + place}`);
+const environment = { PATH: `${dirname(await findNatsServer())}:/usr/bin:/bin` };
+const BURST = 1_500;
+const WAIT = { timeout: 60_000 };
+
+const subjects = new Subjects('demo');
+const INTERNAL = [
+  ...(['raft', 'bulk', 'exec', 'alive', 'leader', 'forward', 'report'] as const).map((one) => subjects.of(one, 'a1')),
+  subjects.hallOf({ nodeId: 'a1', name: 'agent', isServer: false }),
+  `${subjects.unheard}.a.1`,
+  '_INBOX.other.1',
+  '$SYS.REQ.SERVER.PING',
+];
+const EVENT = 'carillon.demo.events.job.failed';
+const API = ['carillon.demo.api.job.list', '$SRV.PING'];
+
+test('publishers and clients start jobs by messages in a --join cluster', async (t) => {
+  const keyFile = join(await temporaryDirectory(), 'key');
+  await carillon(['cluster', 'key', keyFile]);
+  const token = (await carillon(['cluster', 'token', keyFile])).out.trim();
+  const loginOf = async (name: string): Promise<ConnectionOptions> => {
+    const { out } = await carillon(['cluster', 'publisher', keyFile, name]);
+    const value = (variable: string) => new RegExp(`^NATS_${variable}=(.+)$`, 'm').exec(out)?.[1] ?? '';
+    return { servers: PEERS, user: value('USER'), pass: value('PASSWORD'), inboxPrefix: value('INBOX_PREFIX') };
+  };
+  const begun = [];
+  for (const name of ['s1', 's2', 's3']) {
+    const args = ['--node-name', name, '--cluster', 'demo', '--join', PEERS.join(), '--cluster-key-file', keyFile];
+    args.push('--http-addr', '127.0.0.1:0', '--nats-publishers', 'shop,billing');
+    begun.push(await beginNode('server', { directory: await temporaryDirectory(), args, environment }));
+    await until(`the NATS of ${name} listens`, () =>
+      isOpen({ servers: PEERS[begun.length - 1] ?? '', user: 'client', pass: token }),
+    );
+  }
+  const servers = await Promise.all(begun.map(({ up }) => up));
+  const headers = { Authorization: `Bearer ${token}` };
+  for (const server of servers)
+    await until('the feature level has risen', async () => {
+      const { body } = await server.call('GET', '/v1/cluster', { headers });
+      return body['feature_level'] === KNOWN_LEVEL || undefined;
+    });
+  const body = { name: 'order', executor: 'worker', targets: 1, nats_subjects: ['orders.*'] };
+  await insist(() => servers, 'POST', '/v1/jobs', { body, headers, status: 201 });
+  const [shop, client] = [await loginOf('shop'), { servers: PEERS, user: 'client', pass: token }];
+  const publisher = await connect(shop);
+  t.after(() => publisher.close());
+  await until('a server listens', () => publisher.request('orders.first', '', WAIT).catch(() => undefined));
+
+  await t.test('each message of a burst gets a run, and duplicates share it', async () => {
+    const send = async (place: number): Promise<string> => {
+      const own = createHeaders();
+      own.set('Nats-Msg-Id', `order ${place}`);
+      const response = await publisher.request('orders.paid', `{"order":${place}}`, { ...WAIT, headers: own });
+      return response.json<{ run: { id: string } }>().run.id;
+    };
+
+    const runs = await Promise.all(Array.from({ length: 2 * BURST }, (_, place) => send(place % BURST)));
+
+    assert.equal(new Set(runs).size, BURST);
+    assert.deepEqual(runs.slice(BURST), runs.slice(0, BURST));
+  });
+
+  await t.test('a dropped message gets an error, and is counted', async () => {
+    const response = await publisher.request('orders.paid', 'x'.repeat(70_000), WAIT);
+
+    assert.equal(response.headers?.get('Nats-Service-Error-Code'), '400');
+    const pages = await Promise.all(servers.map((server) => server.call('GET', '/metrics', { headers })));
+    const counts = pages.map(
+      ({ text }) => /^carillon_nats_messages_dropped_total\{reason="too-large"\} (\d+)/m.exec(text)?.[1],
+    );
+    assert.deepEqual(counts.toSorted(), ['0', '0', '1']);
+  });
+
+  await t.test('a publisher can only publish on job subjects and read its own responses', async () => {
+    const others = [...INTERNAL, EVENT, ...API];
+    const reading = [...others, '>', '_INBOX.>', '_INBOX.*.*', '_INBOX.*.>', '_INBOX.billing.>', 'orders.paid'];
+
+    assert.deepEqual(await permitted(shop, 'publish', [...others, 'orders.new']), ['orders.new']);
+    assert.deepEqual(await permitted(shop, 'subscribe', [...reading, '_INBOX.shop.a.*']), ['_INBOX.shop.a.*']);
+  });
+
+  await t.test('only the listed publishers can log in, and their password is no API token', async () => {
+    const asPublisher = { headers: { Authorization: `Bearer ${shop.pass}` } };
+
+    assert.deepEqual([await isOpen(await loginOf('billing')), await isOpen(await loginOf('other'))], [true, undefined]);
+    assert.equal((await servers[0]?.call('GET', '/v1/jobs', asPublisher))?.status, 401);
+  });
+
+  await t.test('a client can publish on job subjects, but not on those of the nodes', async () => {
+    const wanted = [...API, 'orders.new'];
+
+    assert.deepEqual(await permitted(client, 'publish', [...INTERNAL, EVENT, ...wanted]), wanted);
+  });
+
+  for (const server of servers) await server.stop('SIGKILL');
+});
+
+async function isOpen(login: ConnectionOptions): Promise<true | undefined> {
+  const connection = await connect({ ...login, reconnect: false }).catch(() => undefined);
+  await connection?.close();
+  return connection && true;
+}
+
+async function permitted(
+  login: ConnectionOptions,
+  action: 'publish' | 'subscribe',
+  tried: readonly string[],
+): Promise<readonly string[]> {
+  const connection = await connect({ ...login, reconnect: false });
+  const refusals: string[] = [];
+  const watching = (async () => {
+    for await (const status of connection.status()) if (status.type === 'error') refusals.push(status.error.message);
+  })();
+  for (const subject of tried) connection[action](subject);
+  // NATS responds in order, so every refusal arrives before the pong.
+  await connection.flush();
+  await connection.close();
+  await watching;
+  return tried.filter((subject) => !refusals.some((refusal) => refusal.includes(`"${subject}"`)));
+}
