@@ -1,6 +1,7 @@
 /** What admins had stored, from 0bc3d6cc on: secrets, tokens, who did what, and earlier versions of jobs. */
 import type { Door } from '../helpers/fires.ts';
 import type { InsistOptions } from '../helpers/insist.ts';
+import { readPages } from './content.ts';
 import { valueFaults } from './shape.ts';
 
 type Item = Readonly<Record<string, unknown>>;
@@ -34,7 +35,7 @@ export async function adminFaults(released: AdminContent, door: Door): Promise<r
   }
   const known = new Set(released.audit.map(({ id }) => id));
   // Later calls come on top.
-  const audit = (await auditOf(door)).filter(({ id }) => known.has(id));
+  const audit = (await readPages(door, '/v1/audit?limit=1000')).filter(({ id }) => known.has(id));
   compare('audit', audit, released.audit);
   for (const [job, versions] of Object.entries(released.versions))
     compare(`versions of ${job}`, (await get(`/v1/jobs/${job}/versions`)).items, versions);
@@ -43,14 +44,4 @@ export async function adminFaults(released: AdminContent, door: Door): Promise<r
       compare(`version ${version} of ${job}`, (await get(`/v1/jobs/${job}/versions/${version}`)).body['job'], document);
   }
   return faults.slice(0, 20);
-}
-
-async function auditOf(door: Door): Promise<readonly Item[]> {
-  const found: Item[] = [];
-  for (let cursor: unknown = ''; cursor !== null; ) {
-    const { body } = await door.call('GET', `/v1/audit?limit=1000&cursor=${String(cursor)}`);
-    found.push(...(body['items'] as readonly Item[]));
-    cursor = body['next'] ?? null;
-  }
-  return found;
 }

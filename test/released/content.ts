@@ -1,10 +1,14 @@
 /** What a released build told of its jobs, and what the node of today tells of them: the answers of the HTTP API. */
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import type { Door, Fire } from '../helpers/fires.ts';
 import { valueFaults } from './shape.ts';
 
 type Item = Readonly<Record<string, unknown>>;
 type ByJob<Kind = Item> = Readonly<Record<string, readonly Kind[]>>;
+
+/** The times from which the product may drop things that it retains for a limited period. */
+export type Lapses = Readonly<Record<string, string>>;
 
 export interface Content {
   readonly jobs: readonly Item[];
@@ -16,6 +20,24 @@ export interface Content {
   readonly limits?: readonly Item[];
   /** How runs by hand differed from their jobs, by run. */
   readonly given?: Readonly<Record<string, Item>>;
+  /** From 9c52d5a6 on. */
+  readonly lapses?: Lapses;
+}
+
+/** True slightly early, so that nothing lapses during a test. */
+export function hasLapsed(lapses: Lapses | undefined, what: string): boolean {
+  return Date.now() > Date.parse(lapses?.[what] ?? '') - LAPSE_MARGIN_MS;
+}
+
+/** Returns the items of all pages. `path` must have a query. */
+export async function readPages(door: Door, path: string): Promise<readonly Item[]> {
+  const found: Item[] = [];
+  for (let cursor: unknown = ''; cursor !== null; ) {
+    const { body } = await door.call('GET', `${path}&cursor=${String(cursor)}`);
+    found.push(...(body['items'] as readonly Item[]));
+    cursor = body['next'] ?? null;
+  }
+  return found;
 }
 
 /** `runs`: those that differed from their jobs. */
@@ -61,9 +83,10 @@ export async function readAllFires(door: Door, jobPath: string): Promise<readonl
  * was listed, and their counters and latest times move on.
  */
 export function differences(released: Content, today: Content, moving: readonly string[]): readonly string[] {
-  const found = compareItems('jobs', released.jobs, today.jobs, (job) =>
-    moving.includes(String(job['name'])) ? MOVING_FIELDS : [],
-  );
+  const found = compareItems('jobs', released.jobs, today.jobs, ({ name }) => [
+    ...(moving.includes(String(name)) ? MOVING_FIELDS : []),
+    ...(hasLapsed(released.lapses, `taken ${String(name)}`) ? ['taken'] : []),
+  ]);
   for (const { name } of released.jobs) {
     const job = String(name);
     for (const what of ['executions', 'runs', 'fires'] as const) {
@@ -81,6 +104,7 @@ export function differences(released: Content, today: Content, moving: readonly 
 }
 
 const LINES_MAX = 20;
+const LAPSE_MARGIN_MS = 600_000;
 const GROWING_FIELDS = ['last', 'count', 'index'];
 const MOVING_FIELDS = [
   'next',
@@ -139,6 +163,7 @@ function keyOf(item: Item): string {
 
 /** The output of a failed execution may be followed by a line of Carillon's own that says why it failed. */
 function isSame(field: string, released: unknown, item: Item): boolean {
+  if (field === 'output_sha256') return createHash('sha256').update(String(item['output'])).digest('hex') === released;
   const today = item[field];
   if (field === 'output' && item['success'] === false) return String(today).startsWith(String(released));
   return JSON.stringify(today) === JSON.stringify(released);

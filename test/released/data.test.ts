@@ -13,20 +13,25 @@ import { startNatsServer } from '../helpers/nats-server.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 import { type AdminContent, adminFaults } from './admins.ts';
 import { type Content, differences, readAllFires, readContent } from './content.ts';
+import { type QueueContent, queueFaults } from './queue-content.ts';
+import { type QueueUse, exerciseQueue } from './queue-use.ts';
 
 const HOUR_MS = 3_600_000;
 const READY_MS_MAX = 60_000;
 
-for (const build of ['a339be8', 'b34cc85', '0bc3d6cc']) {
+for (const build of ['a339be8', 'b34cc85', '0bc3d6cc', '9c52d5a6']) {
   test(`one node finds all that ${build} had stored, and goes on from there`, async () => {
     const released = await unpack(`data-${build}-single`);
-    const [node] = await released.start();
+    const nats = released.needsNats ? await startNatsServer() : undefined;
+    nats?.letGo();
+    const [node] = await released.start(nats?.url);
     assert.ok(node);
 
     await findsAll(released, doorOf(node));
     await goesOn(released, doorOf(node));
 
     assert.equal((await node.stop()).code, 0);
+    await nats?.stop();
   });
 }
 
@@ -52,6 +57,7 @@ interface Released {
   readonly content: Content;
   /** Jobs that are enabled and fall due later. */
   readonly moving: readonly string[];
+  readonly needsNats: boolean;
   /** By the commands of its list, on free ports. */
   start(natsUrl?: string): Promise<readonly DevNode[]>;
 }
@@ -66,6 +72,7 @@ async function unpack(name: string): Promise<Released> {
   const commands = list.start.filter((line) => line.startsWith('node '));
   return {
     ...list,
+    needsNats: list.start.some((line) => line.startsWith('nats-server ')),
     start: (natsUrl = '') => Promise.all(commands.map((line) => startAsListed(line, folder, natsUrl))),
   };
 }
@@ -97,6 +104,7 @@ async function findsAll({ content, moving }: Released, door: Door): Promise<void
   const today = await readContent(door, Object.keys(content.given ?? {}));
   assert.deepEqual(differences(content, today, moving), []);
   if ('secrets' in content) assert.deepEqual(await adminFaults(content as Content & AdminContent, door), []);
+  if ('delayed' in content) assert.deepEqual(await queueFaults(content as Content & QueueContent, door), []);
 }
 
 /** What fell due since the stop has its outcome, once; what was disabled can be enabled; jobs run as they did. */
@@ -118,6 +126,8 @@ async function goesOn({ content }: Released, door: Door): Promise<void> {
   const { body } = await door.call('POST', '/v1/jobs/by-hand');
   const run = body['run'] as { state: string; executions: readonly { exit_code: number }[] };
   assert.deepEqual([run.state, run.executions.map((execution) => execution.exit_code)], ['failed', [3]]);
+
+  if ('use' in content) await exerciseQueue(content.use as QueueUse, content.lapses ?? {}, door);
 }
 
 /** Oldest first, once the time `untilMs` and all before it have their outcome. */

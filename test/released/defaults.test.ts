@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { JOB_DEFAULTS } from '../../src/jobs/job-fields.ts';
+import { STANDARD_RULE } from '../../src/jobs/next.ts';
 import { STANDARD_RETRY } from '../../src/jobs/retry.ts';
 import { DEFAULT_CLUSTER_SETTINGS, DEFAULT_KEEP_AUDIT_MS } from '../../src/scheduler/state/settings.ts';
 import { NEW_STATUS } from '../../src/scheduler/state/status-row.ts';
@@ -11,19 +12,22 @@ import { projectRoot } from '../helpers/project-root.ts';
 
 type Defaults = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 
-test('what 0bc3d6cc left out where it was at its default still has that default, in its old order', () => {
-  const file = join(projectRoot(), 'test/released/0bc3d6cc/defaults.json');
-  const released = JSON.parse(readFileSync(file, 'utf8')) as Defaults;
-  const settings = { ...DEFAULT_CLUSTER_SETTINGS, keepAuditMs: DEFAULT_KEEP_AUDIT_MS };
-  const today: Defaults = {
-    job: { ...JOB_DEFAULTS },
-    status: { ...NEW_STATUS },
-    retry: { ...STANDARD_RETRY },
-    settings,
-  };
+for (const commit of ['0bc3d6cc', '9c52d5a6']) {
+  test(`what ${commit} left out where it was at its default still has that default, in its old order`, () => {
+    const file = join(projectRoot(), 'test/released', commit, 'defaults.json');
+    const released = JSON.parse(readFileSync(file, 'utf8')) as Defaults;
+    const settings = { ...DEFAULT_CLUSTER_SETTINGS, keepAuditMs: DEFAULT_KEEP_AUDIT_MS };
+    const today: Defaults = {
+      job: { ...JOB_DEFAULTS },
+      status: { ...NEW_STATUS },
+      retry: { ...STANDARD_RETRY },
+      clockRule: { ...STANDARD_RULE },
+      settings,
+    };
 
-  for (const [what, fields] of Object.entries(released)) {
-    const known = Object.entries(today[what] ?? {}).slice(0, Object.keys(fields).length);
-    assert.deepEqual(known, Object.entries(fields), what);
-  }
-});
+    for (const [what, fields] of Object.entries(released)) {
+      const known = Object.entries(today[what] ?? {}).slice(0, Object.keys(fields).length);
+      assert.deepEqual(known, Object.entries(fields), what);
+    }
+  });
+}

@@ -12,26 +12,32 @@ import { projectRoot } from '../helpers/project-root.ts';
 import { MemoryDatabase } from '../store/memory-storage.ts';
 
 interface Story {
+  /** Where the log was recorded. From 9c52d5a6 on. */
+  readonly source?: string;
   /** In base64; '': an entry without a command. */
   readonly entries: readonly string[];
+  /** The Raft term of each entry. Default: 1. */
+  readonly terms?: readonly number[];
   /** Over all rows, after every so many entries. */
   readonly hashes: readonly { readonly index: number; readonly hash: number }[];
 }
 
-for (const build of ['a339be8', 'b34cc85', '0bc3d6cc']) {
+for (const build of ['a339be8', 'b34cc85', '0bc3d6cc', '9c52d5a6']) {
   test(`servers make the same rows as ${build} while a cluster is upgraded from it`, () => {
     const file = join(projectRoot(), `test/released/log-${build}.json.gz`);
-    for (const { entries, hashes } of JSON.parse(gunzipSync(readFileSync(file)).toString('utf8')) as Story[]) {
+    const stories = JSON.parse(gunzipSync(readFileSync(file)).toString('utf8')) as Story[];
+    for (const { source = build, entries, terms, hashes } of stories) {
       const clock = new VirtualClock(0);
       const state = new State(new MemoryDatabase({ label: 'state', clock }).open());
       let index = 0;
       for (const { index: until, hash } of hashes) {
         while (index < until) {
           const entry = entries[index] as string;
+          const term = terms?.[index] ?? 1;
           index += 1;
-          apply(state, { index, term: 1 }, entry === '' ? null : decodeCommand(Buffer.from(entry, 'base64')));
+          apply(state, { index, term }, entry === '' ? null : decodeCommand(Buffer.from(entry, 'base64')));
         }
-        assert.equal(state.rowHash(), hash, `the rows after entry ${index}`);
+        assert.equal(state.rowHash(), hash, `${source}: the rows after entry ${index}`);
       }
     }
   });

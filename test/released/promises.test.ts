@@ -12,8 +12,11 @@ import { registerClientCommands } from '../../src/cli/commands/client-commands.t
 import { NODE_EXIT_CODES } from '../../src/cli/exit-codes.ts';
 import { agentCommand, devCommand, serverCommand } from '../../src/cli/node/node-commands.ts';
 import { SETTINGS } from '../../src/cli/settings/table.ts';
+import * as clientModule from '../../src/client/connect.ts';
+import { Connection } from '../../src/client/connection.ts';
 import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
 import { projectRoot } from '../helpers/project-root.ts';
+import { answerFields } from './answer-fields.ts';
 
 interface Promises {
   readonly operations: Readonly<Record<string, OperationPromise>>;
@@ -23,6 +26,9 @@ interface Promises {
   readonly metrics: Readonly<Record<string, { readonly labels: readonly string[]; readonly kind: string }>>;
   readonly exitCodes: Readonly<Record<string, number>>;
   readonly problems: Readonly<Record<string, number>>;
+  /** From 9c52d5a6 on. */
+  readonly answers?: Readonly<Record<string, readonly string[]>>;
+  readonly client?: { readonly exports: readonly string[]; readonly methods: readonly string[] };
 }
 
 interface OperationPromise {
@@ -32,7 +38,7 @@ interface OperationPromise {
   readonly fields: readonly string[];
 }
 
-for (const commit of ['b34cc85', '0bc3d6cc']) {
+for (const commit of ['b34cc85', '0bc3d6cc', '9c52d5a6']) {
   const file = join(projectRoot(), 'test/released', commit, 'promises.json');
   suite(commit, () => holdPromises(JSON.parse(readFileSync(file, 'utf8')) as Promises));
 }
@@ -122,6 +128,23 @@ function holdPromises(promises: Promises): void {
     for (const [code, status] of Object.entries(promises.problems)) {
       assert.equal(problem(code as ErrorCode, '').status, status, code);
     }
+  });
+
+  const { answers, client } = promises;
+  if (answers === undefined || client === undefined) return;
+
+  test('each response still has its fields', () => {
+    const today = answerFields(OPERATION_ROWS);
+
+    const missing = Object.entries(answers).flatMap(([owner, fields]) =>
+      lacking(fields, today[owner] ?? []).map((field) => `${owner}.${field}`),
+    );
+    assert.deepEqual(missing, []);
+  });
+
+  test('the client library still has its exports and methods', () => {
+    assert.deepEqual(lacking(client.exports, Object.keys(clientModule)), []);
+    assert.deepEqual(lacking(client.methods, Object.getOwnPropertyNames(Connection.prototype)), []);
   });
 }
 

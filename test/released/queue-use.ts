@@ -1,0 +1,147 @@
+/** Exercises stored state of 9c52d5a6 that no response shows. It changes the data, and needs the global pause lifted. */
+import assert from 'node:assert/strict';
+import { type Reply, until } from '../helpers/dev-node.ts';
+import type { InsistOptions } from '../helpers/insist.ts';
+import { hasLapsed, type Lapses } from './content.ts';
+
+type Texts = Readonly<Record<string, string>>;
+
+/** Repeats a request until it gets the expected status. */
+interface Door {
+  call(method: string, path: string, options?: InsistOptions): Promise<Reply>;
+}
+
+interface HeldRun {
+  readonly run: string;
+  readonly output: string;
+}
+
+export interface QueueUse {
+  readonly secret_output: string;
+  /** By key: the ended run of the job `once-only` that still holds it. */
+  readonly keys: Texts;
+  /** Held by the global pause. */
+  readonly held: HeldRun;
+  readonly blacked_out: HeldRun;
+  /** Webhook secrets by job. */
+  readonly hooks: Texts;
+  /** For each queue behind the limit `gate`: outputs by run id, in the expected order. */
+  readonly lines: Readonly<Record<string, Texts>>;
+  /** Inputs by run id, for the worker job `resize`. */
+  readonly work: Readonly<Record<string, unknown>>;
+}
+
+interface Run {
+  readonly id: string;
+  readonly state: string;
+  readonly finished_at: string | null;
+  readonly executions: readonly { readonly output: string }[];
+}
+
+interface Work {
+  readonly execution: string;
+  readonly run: string;
+  readonly input: unknown;
+}
+
+export async function exerciseQueue(use: QueueUse, lapses: Lapses, door: Door): Promise<void> {
+  await Promise.all([
+    decryptsSecrets(use, door),
+    keepsKeys(use, door),
+    releasesHeldRuns(use, door),
+    keepsOrder(use, door),
+    completesJoin(door),
+    keepsRunCount(door),
+    handsOutWork(use, door),
+    hasLapsed(lapses, 'rate') ? undefined : keepsRateUsage(door),
+  ]);
+}
+
+async function decryptsSecrets({ secret_output: output, hooks }: QueueUse, door: Door): Promise<void> {
+  assert.equal(outputOf(await endedRun(door, await enqueue(door, 'uses-secret'))), output);
+  for (const [job, secret] of Object.entries(hooks)) {
+    const send = (text: string, status: number) =>
+      door.call('POST', `/v1/hooks/${job}`, { body: {}, headers: { Authorization: `Bearer ${text}` }, status });
+    await send('another-secret-text', 404);
+    await send(secret, 202);
+  }
+}
+
+async function keepsKeys({ keys }: QueueUse, door: Door): Promise<void> {
+  for (const [key, id] of Object.entries(keys)) {
+    const { body } = await door.call('POST', '/v1/jobs/once-only/run?wait=false', { body: { key }, status: 202 });
+    assert.deepEqual([body['repeated'], (body['run'] as Run).id], [true, id], key);
+  }
+}
+
+async function releasesHeldRuns({ held, blacked_out: blackedOut }: QueueUse, door: Door): Promise<void> {
+  await door.call('PUT', '/v1/calendars/always', { body: { closed: ['2001-01-01'] } });
+  for (const { run, output } of [held, blackedOut]) assert.equal(outputOf(await endedRun(door, run)), output);
+}
+
+async function keepsOrder({ lines }: QueueUse, door: Door): Promise<void> {
+  await door.call('PUT', '/v1/limits/gate?units=1');
+  for (const [line, outputs] of Object.entries(lines)) {
+    const runs: Run[] = [];
+    for (const id of Object.keys(outputs)) runs.push(await endedRun(door, id));
+    runs.sort((a, b) => Date.parse(String(a.finished_at)) - Date.parse(String(b.finished_at)));
+    assert.deepEqual(runs.map(outputOf), Object.values(outputs), line);
+  }
+}
+
+/** `report` has run once, and has since received the result of the first of its two parents. */
+async function completesJoin(door: Door): Promise<void> {
+  await enqueue(door, 'load');
+  const id = await until('report runs after its second parent', async () => {
+    const { items } = await door.call('GET', '/v1/jobs/report/runs');
+    return items.length === 2 ? String(items[0]?.['id']) : undefined;
+  });
+  assert.match(outputOf(await endedRun(door, id)), /"rows":7/);
+}
+
+/** `two-of-five` has used two of its five `max_runs`. */
+async function keepsRunCount(door: Door): Promise<void> {
+  await door.call('POST', '/v1/jobs/two-of-five/enable');
+  await until('two-of-five has no next time', async () => {
+    const { body } = await door.call('GET', '/v1/jobs/two-of-five');
+    return Date.parse(String(body['next'])) < 0 || undefined;
+  });
+  assert.equal((await door.call('GET', '/v1/jobs/two-of-five/runs')).items.length, 5);
+}
+
+/** `rated` has used one of its two starts per day. */
+async function keepsRateUsage(door: Door): Promise<void> {
+  assert.equal((await endedRun(door, await enqueue(door, 'rated'))).state, 'succeeded');
+  const { body } = await door.call('POST', '/v1/jobs/rated/run?timeout=2s', { status: 202 });
+  assert.equal((body['run'] as Run).state, 'pending');
+}
+
+async function handsOutWork({ work }: QueueUse, door: Door): Promise<void> {
+  const received: Work[] = [];
+  let place: unknown;
+  await until('a worker receives the waiting runs', async () => {
+    const runs = received.map(({ execution }) => ({ execution }));
+    const request = { worker: 'c'.repeat(32), jobs: ['resize'], slots: 9, wait: '1s', place, runs };
+    const { body } = await door.call('POST', '/v1/work', { body: request });
+    place = body['place'];
+    received.push(...(body['start'] as readonly Work[]));
+    return received.length >= Object.keys(work).length || undefined;
+  });
+  assert.deepEqual(Object.fromEntries(received.map(({ run, input }) => [run, input])), work);
+}
+
+async function enqueue(door: Door, job: string): Promise<string> {
+  const { body } = await door.call('POST', `/v1/jobs/${job}/run?wait=false`, { status: 202 });
+  return (body['run'] as Run).id;
+}
+
+function endedRun(door: Door, id: string): Promise<Run> {
+  return until(`run ${id} has ended`, async () => {
+    const { body } = await door.call('GET', `/v1/runs/${id}?wait=2s`);
+    return body['finished_at'] === null ? undefined : (body as unknown as Run);
+  });
+}
+
+function outputOf({ executions }: Run): string {
+  return executions.map(({ output }) => output).join('');
+}
