@@ -114,7 +114,7 @@ const TIMES = 3;
 function nextTimes({ backend, clock }: ApiContext, job: Job, stored: JobView | undefined) {
   const nowMs = clock.now();
   const { defaultZone } = backend.facts();
-  const source = backend.schedules.preview(job, { nowMs, defaultZone, anchorMs: stored?.anchorMs });
+  const source = backend.schedules.preview(job, { nowMs, defaultZone, anchorMs: stored?.anchorMs, before: stored });
   const { times } = previewTimes(source, TIMES);
   return { times: times.map(({ atMs }) => writeInstant(atMs)), zone: source.context.zone.zone };
 }

@@ -39,7 +39,7 @@ export async function previewSchedule(context: ApiContext, call: Call): Promise<
   const faults = [...timing.faults, ...secondOpinion(timing.schedule)];
   if (faults.length > 0) throw invalid('preview', faults);
 
-  const origin = { ...timingContext, anchorMs: view?.anchorMs };
+  const origin = { ...timingContext, anchorMs: view?.anchorMs, before: view };
   const source = backend.schedules.preview(job, origin, from({ nowMs, zone: timing.zone }));
   const left = runsLeft({ ...view, job });
   const body = writePreview(job, source, timingContext.defaultZone, Math.min(count, left), view?.paused);

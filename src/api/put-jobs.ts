@@ -62,7 +62,12 @@ export async function checkDocument(context: ApiContext, call: Call): Promise<An
   if (calendar) throw refusalOf(wish, { code: 'invalid', message: calendar, field: 'calendars' });
   const nowMs = clock.now();
   const { defaultZone } = backend.facts();
-  const source = backend.schedules.preview(job, { nowMs, defaultZone, anchorMs: stored?.job.anchorMs });
+  const source = backend.schedules.preview(job, {
+    nowMs,
+    defaultZone,
+    anchorMs: stored?.job.anchorMs,
+    before: stored?.job,
+  });
   const preview = writePreview(job, source, defaultZone, CHECKED_TIMES);
   return { status: 200, headers: {}, body: { name: job.name, exists: stored !== undefined, warnings, ...preview } };
 }

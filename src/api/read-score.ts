@@ -90,7 +90,7 @@ function writePast(view: FireView, job: Omit<Lacking, 'lack'>): JsonOut {
 
 function nextTimes(context: ApiContext, view: JobView, range: Range, nowMs: number): number[] {
   const { job, zone, anchorMs, paused } = view;
-  const now = context.backend.schedules.preview(job, { nowMs, defaultZone: zone, anchorMs });
+  const now = context.backend.schedules.preview(job, { nowMs, defaultZone: zone, anchorMs, before: view });
   const source = { ...now, pausedUntilMs: heldUntilMs(paused ? [paused] : []) };
   const endMs = lastRunMs(source, { fromMs: nowMs, toMs: range.toMs, runs: runsLeft(view) });
   const times: number[] = [];

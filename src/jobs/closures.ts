@@ -45,9 +45,21 @@ function isClosedDay(calendars: readonly Calendar[], day: number): boolean {
 }
 
 /** A time moves over so many closed days at most. Where more lie in a row, it stays on its own day, and is skipped there. */
-const MOVED_DAYS_MAX = 31;
+export const MOVED_DAYS_MAX = 31;
 /** As many as a search looks at for a line that never fires. */
 const MONTHS_KEPT = 1_300;
+
+/** Where `movedDays` moves a single day. */
+export function movedDay(day: number, calendars: readonly Calendar[], direction: 1 | -1): number {
+  for (let distance = 0; distance <= MOVED_DAYS_MAX; distance += 1)
+    if (!isClosedDay(calendars, day + distance * direction)) return day + distance * direction;
+  return day;
+}
+
+export function isAmong(days: MonthDays, dayNumber: number): boolean {
+  const { year, month, day } = dateOf(dayNumber);
+  return ((days(year, month) >>> (day - 1)) & 1) === 1;
+}
 
 /** The days of a schedule, each moved to the next business day (1) or the previous one (-1) if it is closed. */
 export function movedDays(named: MonthDays, calendars: readonly Calendar[], direction: 1 | -1): MonthDays {
@@ -73,10 +85,7 @@ function movedInto(
 ): number {
   const first = dayNumberOf(year, month);
   const length = daysInMonth(year, month);
-  const isNamed = (number: number) => {
-    const date = dateOf(number);
-    return ((named(date.year, date.month) >>> (date.day - 1)) & 1) === 1;
-  };
+  const isNamed = (number: number) => isAmong(named, number);
   // Most months of a yearly schedule are far from all its days.
   const origins = direction === 1 ? [-MOVED_DAYS_MAX, -1, 0] : [0, length, length - 1 + MOVED_DAYS_MAX];
   const isNear = origins.some((offset) => {

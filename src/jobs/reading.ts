@@ -1,5 +1,6 @@
 import type { Job } from './job.ts';
 import type { ClockRule } from './next.ts';
+import type { Pin } from './pinned-days.ts';
 import type { Starting } from './starts-by.ts';
 
 /**
@@ -23,6 +24,8 @@ export interface Exceptions {
   readonly movesTo?: 'next' | 'previous';
   /** Absent: the standard rule. */
   readonly clockChange?: ClockRule;
+  /** Scheduled days that an earlier generation has placed. Absent: none. Known from level 10 on. */
+  readonly pins?: readonly Pin[];
 }
 
 /** Out of what holds it, such as a row. The order is part of the format of rows. */

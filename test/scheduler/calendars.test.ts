@@ -1,8 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { nextDue } from '../../src/jobs/catch-up.ts';
+import type { Job } from '../../src/jobs/job.ts';
 import { previousInstant } from '../../src/jobs/next.ts';
+import { closeChain, reopenChain } from '../../src/scheduler/leader/chain.ts';
+import { isUnchanged } from '../../src/scheduler/state/apply-jobs.ts';
 import { closuresAt, versionsNow } from '../../src/scheduler/state/calendars.ts';
+import type { Closing } from '../../src/scheduler/state/command.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { jobView } from '../../src/scheduler/state/reader.ts';
+import { fc } from '../helpers/seed.ts';
 import { Machine, MINUTE_MS } from './machine.ts';
 import { leadingServer, put } from './server.ts';
 
@@ -156,4 +163,141 @@ test('a calendar and a job that names it come and go in the order of the log', (
   });
   assert.deepEqual(deleted, { type: 'record' });
   assert.throws(() => machine.put(DAILY), /there is no calendar 'holidays'/);
+});
+
+/** A job for 09:00 on 4 January, a Sunday. `change` replaces its calendar and replans it, as the leader does. */
+function monthly(onClosed: Job['onClosed'], closed: readonly string[], level = KNOWN_LEVEL) {
+  const machine = new Machine();
+  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
+  set(machine, closed);
+  const job = { ...DAILY, schedule: '0 9 4 * *', onClosed };
+  const uid = machine.put(job);
+  const change = (lines: readonly string[]): void => {
+    set(machine, lines);
+    const { schedules, state, nowMs } = machine;
+    const row = machine.job(uid);
+    const closing = closeChain(schedules, state, row, nowMs) as Closing;
+    const opening = reopenChain(schedules, state, row, row.job, { nowMs, defaultZone: 'UTC' });
+    machine.apply({ type: 'renew-zones', nowMs, jobs: [{ closing, opening }] });
+    assert.equal(machine.job(uid).generation, row.generation + 1);
+  };
+  /** Passes the rest of the month's times; the final put records those that were skipped. */
+  const finalOutcomes = (): readonly string[] => {
+    pass(machine, 10, uid);
+    machine.put(job);
+    assert.equal(machine.status(uid).nextMs, Date.UTC(2026, 1, 4));
+    return outcomes(machine, uid);
+  };
+  return { machine, uid, job, change, finalOutcomes };
+}
+
+test('a scheduled time has exactly one outcome, however its calendar changes', () => {
+  // The change happens at 21:00 on the given day of January.
+  const table: readonly (readonly [Job['onClosed'], string, number, string, string])[] = [
+    ['next', '01-04', 4, '12-25', '05 open'],
+    ['next', '01-04..01-06', 5, '01-06', '07 open'],
+    ['next', '01-04', 4, '01-05', '06 open'],
+    ['next', '01-04', 4, '01-04..01-05', '06 open'],
+    ['next', '01-04', 3, '12-25', '04 open'],
+    ['next', '12-25', 4, '01-04', '04 open'],
+    ['next', '01-04', 5, '01-04..01-05', '05 open'],
+    ['previous', '01-04', 3, '12-25', '03 open'],
+    ['previous', '12-25', 3, '01-04', '04 calendar'],
+    ['previous', '01-04', 2, '01-03..01-04', '03 calendar'],
+    ['previous', '12-25', 2, '01-04', '03 open'],
+  ];
+  for (const [onClosed, before, day, after, outcome] of table) {
+    const { machine, uid, change, finalOutcomes } = monthly(onClosed, [before]);
+    pass(machine, day - 1, uid);
+
+    change([after]);
+    change([after, '12-31']);
+
+    assert.deepEqual(finalOutcomes(), [outcome], `${onClosed}: ${before}, then ${after} on day ${day}`);
+  }
+});
+
+test('a scheduled time has exactly one outcome after any sequence of changes to its calendar and job', () => {
+  const step = fc.record({
+    hours: fc.integer({ min: 1, max: 36 }),
+    closed: fc.subarray(['01-02', '01-03', '01-04', '01-05', '01-06', '01-07']),
+    onClosed: fc.constantFrom(undefined, 'skip', 'next', 'previous'),
+  });
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 8 }), (steps) => {
+      const { machine, uid, job, change, finalOutcomes } = monthly('next', []);
+
+      for (const { hours, closed, onClosed } of steps) {
+        machine.nowMs += hours * 60 * MINUTE_MS;
+        change([...closed, `# ${machine.nowMs}`]);
+        if (onClosed !== undefined) machine.put({ ...job, onClosed });
+      }
+
+      assert.equal(finalOutcomes().length, 1);
+      assert.equal(machine.fires(uid)[0]?.count, 1);
+    }),
+    { numRuns: 300 },
+  );
+});
+
+test('a time that was moved to today runs today, after the past day has left the calendar', () => {
+  for (const [level, expected] of [
+    [KNOWN_LEVEL, ['05 open']],
+    [9, []],
+  ] as const) {
+    const { machine, change, finalOutcomes } = monthly('next', ['01-04'], level);
+    machine.nowMs = Date.UTC(2026, 0, 5) - MINUTE_MS;
+
+    change(['12-25']);
+
+    assert.deepEqual(finalOutcomes(), expected, `level ${level}`);
+  }
+});
+
+test('a moved time survives edits of its job and the deletion of its calendar', () => {
+  for (const edit of [{ onClosed: 'skip' }, { onClosed: 'previous' }, { calendars: null }] as const) {
+    const { machine, uid, job } = monthly('next', ['01-04']);
+    pass(machine, 3, uid);
+
+    machine.put({ ...job, ...edit });
+    machine.submit({ type: 'set-record', kind: 'calendar', name: 'holidays', value: null });
+    for (const disabled of [true, false]) machine.put({ ...job, ...edit, disabled });
+    pass(machine, 5, uid);
+
+    assert.deepEqual(outcomes(machine, uid), ['05 open'], JSON.stringify(edit));
+  }
+});
+
+test('a time that ran early does not run again when its job drops the calendar', () => {
+  const { machine, uid, job } = monthly('previous', ['01-04']);
+  pass(machine, 2, uid);
+
+  machine.put({ ...job, calendars: null });
+  pass(machine, 5, uid);
+
+  assert.deepEqual(outcomes(machine, uid), ['03 open']);
+});
+
+test('a job with a pinned day is unchanged when its file is applied again', () => {
+  const { machine, uid, change } = monthly('next', ['01-04']);
+  pass(machine, 3, uid);
+  change(['12-25']);
+  pass(machine, 3, uid);
+  const { schedules, state, nowMs } = machine;
+  const row = machine.job(uid);
+
+  const opening = reopenChain(schedules, state, row, row.job, { nowMs, defaultZone: 'UTC' });
+
+  assert.equal(isUnchanged(state, row, row.job, opening), true);
+});
+
+test('a preview of a stored job shows its pinned day', () => {
+  const { machine, uid, change } = monthly('next', ['01-04']);
+  pass(machine, 3, uid);
+  change(['12-25']);
+  const view = jobView(machine.state, machine.job(uid));
+
+  const origin = { nowMs: machine.nowMs, anchorMs: view.anchorMs, defaultZone: view.zone, before: view };
+
+  assert.equal(nextDue(machine.schedules.preview(view.job, origin)), Date.UTC(2026, 0, 5));
 });

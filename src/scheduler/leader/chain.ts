@@ -130,16 +130,23 @@ export function closeChain(
   return { uid: row.uid, generation: row.generation, cursorMs, items, nextMs };
 }
 
-/** How a job reads its schedule from now on. `status`: of the job that it was until now. */
-export function openChain(
-  schedules: Schedules,
-  job: Job,
-  origin: Origin,
-  status?: Pick<StatusRow, 'startedRuns'>,
-): Opening {
+/** How a job reads its schedule from now on. */
+export function openChain(schedules: Schedules, job: Job, origin: Origin): Opening {
   const reading = schedules.readingOf(job, origin);
-  const isOver = status !== undefined && isSpent(job, status);
-  return { ...reading, nextMs: isOver ? null : nextDue(schedules.sourceOf({ job, ...reading }, origin.nowMs)) };
+  return { ...reading, nextMs: nextDue(schedules.sourceOf({ job, ...reading }, origin.nowMs)) };
+}
+
+/** Opens the next generation of a stored job, as `job`. */
+export function reopenChain(
+  schedules: Schedules,
+  state: State,
+  row: JobRow,
+  job: Job,
+  at: Pick<Origin, 'nowMs' | 'defaultZone'>,
+): Opening {
+  const origin = { ...at, anchorMs: row.anchorMs, before: isAtLevel(state, 10) ? row : undefined };
+  const opening = openChain(schedules, job, origin);
+  return isSpent(job, statusRow(state, row.uid)) ? { ...opening, nextMs: null } : opening;
 }
 
 /**

@@ -11,7 +11,7 @@ import { RUN_TARGETS_MAX } from '../../jobs/placement.ts';
 import type { JobOfRun } from '../../jobs/run.ts';
 import { termsFor } from '../../jobs/run-terms.ts';
 import { isUnchanged } from '../state/apply-jobs.ts';
-import { jobRow, statusRow } from '../state/applying.ts';
+import { jobRow } from '../state/applying.ts';
 import type { ClientCommand, JobPut, Target } from '../state/command.ts';
 import { isAtLevel } from '../state/feature-level.ts';
 import type { Expecting, Intent, RequestKey, Result, WantedJob, WriteCall } from '../state/intent.ts';
@@ -21,7 +21,7 @@ import { isHeld, WHY_HELD } from '../state/restore-rows.ts';
 import { keys } from '../state/row-keys.ts';
 import type { JobRow, NameRow } from '../state/rows.ts';
 import type { State } from '../state/state.ts';
-import { closeChain, openChain, withRecentTime } from './chain.ts';
+import { closeChain, openChain, reopenChain, withRecentTime } from './chain.ts';
 import { placeOf } from './fill-place.ts';
 import type { Roster } from './roster.ts';
 import type { Schedules } from './schedules.ts';
@@ -141,8 +141,11 @@ function openingOf({ state, schedules, nowMs }: Completing, job: Job) {
   const uid = state.get<NameRow>(keys.name(job.name))?.uid;
   const row = uid === undefined ? undefined : jobRow(state, uid);
   const { defaultZone } = state.meta.settings;
-  const origin = { nowMs, anchorMs: row?.anchorMs ?? null, defaultZone };
-  return { row, opening: openChain(schedules, job, origin, row && statusRow(state, row.uid)) };
+  const opening =
+    row === undefined
+      ? openChain(schedules, job, { nowMs, anchorMs: null, defaultZone })
+      : reopenChain(schedules, state, row, job, { nowMs, defaultZone });
+  return { row, opening };
 }
 
 function completeToggle(
@@ -159,7 +162,7 @@ function completeToggle(
   if (closing === undefined) return { type: 'later' };
   const job = { ...row.job, disabled };
   const { defaultZone } = state.meta.settings;
-  const opening = openChain(schedules, job, { nowMs, anchorMs: row.anchorMs, defaultZone }, statusRow(state, row.uid));
+  const opening = reopenChain(schedules, state, row, job, { nowMs, defaultZone });
   const change = canSayWhich ? { disabled } : {};
   const expected = expectedIndex === undefined ? {} : { expectedIndex };
   return command({ type: 'toggle-job', nowMs, request, name: job.name, ...change, ...expected, closing, opening });

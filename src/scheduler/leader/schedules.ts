@@ -1,17 +1,19 @@
 /** Opens what is stored of how jobs read their schedules, and says how one that is put now does. Nothing else looks into a `Reading`. */
 
+import { isSameJson } from '../../base/same-json.ts';
 import { type Calendar, readCalendar } from '../../jobs/calendar.ts';
 import type { FireSource, NamedTimes } from '../../jobs/catch-up.ts';
-import { closedAt, movedDays } from '../../jobs/closures.ts';
+import { closedAt } from '../../jobs/closures.ts';
 import type { Job } from '../../jobs/job.ts';
 import { fittingDays } from '../../jobs/month-days.ts';
 import { STANDARD_RULE } from '../../jobs/next.ts';
+import { type DayMoves, type Pin, pinsAfterChange, runDays } from '../../jobs/pinned-days.ts';
 import type { Exceptions, Reading, Timed } from '../../jobs/reading.ts';
 import { dependsOnName, parseSchedule, type Schedule } from '../../jobs/schedule.ts';
 import { NO_PARENTS, startsBy } from '../../jobs/starts-by.ts';
 import { zoneOf } from '../../jobs/timing.ts';
 import type { CronLines } from '../../jobs/wall-lines.ts';
-import { UTC, type Zones } from '../../jobs/zone.ts';
+import { offsetAt, UTC, type Zones } from '../../jobs/zone.ts';
 import { calendarsOf, closuresAt, unknownCalendar, versionsNow } from '../state/calendars.ts';
 import type { RowSource } from '../state/reader.ts';
 import { keys } from '../state/row-keys.ts';
@@ -27,6 +29,8 @@ export interface Origin {
   readonly anchorMs: number | null | undefined;
   /** Of the cluster. */
   readonly defaultZone: string;
+  /** The job that is replaced, if its moved times are to be kept (`pinned-days.ts`). */
+  readonly before?: Pick<Reading, 'exceptions'> | undefined;
 }
 
 /** Compiles schedule texts once, however many jobs use them. */
@@ -52,15 +56,18 @@ export class Schedules {
   }
 
   /** As it is stored with the job that is put. */
-  readingOf(job: Job, { nowMs, anchorMs, defaultZone }: Origin): Reading {
+  readingOf(job: Job, { nowMs, anchorMs, defaultZone, before }: Origin): Reading {
     const names = calendarsOf(job);
-    const exceptions: Exceptions = {
+    const own: Exceptions = {
       ...(names.length === 0 ? {} : { calendars: versionsNow(this.#rows, names) }),
       ...(names.length === 0 || job.onClosed === 'skip' || job.onClosed === null ? {} : { movesTo: job.onClosed }),
       ...(job.clockChange === null ? {} : { clockChange: { ...STANDARD_RULE, ...job.clockChange } }),
     };
+    const zone = zoneOf(this.of(job), job.timezone, defaultZone);
+    const pins = before === undefined ? [] : this.#pins(job, { zone, nowMs }, before.exceptions ?? {}, own);
+    const exceptions = pins.length === 0 ? own : { ...own, pins };
     return {
-      zone: zoneOf(this.of(job), job.timezone, defaultZone),
+      zone,
       zoneVersion: this.zones.version,
       anchorMs: anchorMs ?? Math.floor(nowMs / 1_000) * 1_000,
       ...(Object.keys(exceptions).length === 0 ? {} : { exceptions }),
@@ -70,10 +77,11 @@ export class Schedules {
   sourceOf(timed: Timed, cursorMs: number): FireSource {
     const { startsAtMs, expiresAtMs, disabled } = timed.job;
     const zone = this.zones.table(timed.zone) ?? UTC;
-    const { calendars: versions = {}, clockChange } = timed.exceptions ?? {};
-    const calendars = Object.entries(versions).map(([name, version]) => this.#calendar(name, version));
+    const { clockChange } = timed.exceptions ?? {};
+    const moves = this.#moves(timed.exceptions ?? {});
+    const { calendars } = moves;
     return {
-      schedule: this.#moved(timed, calendars),
+      schedule: this.#moved(timed, moves),
       context: { zone, anchorMs: timed.anchorMs, ...(clockChange === undefined ? {} : { clockChange }) },
       cursorMs,
       startsAtMs,
@@ -109,17 +117,39 @@ export class Schedules {
   }
 
   /** With the days that the job has once its calendars have moved them. */
-  #moved({ job, exceptions }: Timed, calendars: readonly Calendar[]): Schedule {
+  #moved({ job, exceptions }: Timed, moves: DayMoves): Schedule {
     const schedule = this.of(job);
-    if (exceptions?.movesTo === undefined || schedule.type !== 'cron') return schedule;
-    const direction = exceptions.movesTo === 'next' ? 1 : -1;
+    if ((moves.direction === null && moves.pins.length === 0) || schedule.type !== 'cron') return schedule;
     return kept(this.#compiled, `${keyOf(job)}\n${JSON.stringify(exceptions)}`, () => {
       const lines = schedule.lines.map((line) => {
-        const days = movedDays((year, month) => fittingDays(line, year, month), calendars, direction);
+        const days = runDays((year, month) => fittingDays(line, year, month), moves);
         return { ...line, days };
       });
       return { ...schedule, lines: lines as unknown as CronLines };
     });
+  }
+
+  #moves({ calendars: versions = {}, movesTo, pins = [] }: Exceptions): DayMoves {
+    const calendars = Object.entries(versions).map(([name, version]) => this.#calendar(name, version));
+    return { calendars, direction: movesTo === undefined ? null : movesTo === 'next' ? 1 : -1, pins };
+  }
+
+  #pins(
+    job: Job,
+    at: { readonly zone: string; readonly nowMs: number },
+    before: Exceptions,
+    after: Exceptions,
+  ): readonly Pin[] {
+    const schedule = this.of(job);
+    if (schedule.type !== 'cron') return [];
+    // The pins stay as they are, so that a repeated put finds the job unchanged.
+    if (
+      before.movesTo === after.movesTo &&
+      (after.movesTo === undefined || isSameJson(before.calendars, after.calendars))
+    )
+      return before.pins ?? [];
+    const now = (at.nowMs + offsetAt(this.zones.table(at.zone) ?? UTC, at.nowMs)) / 1_000;
+    return pinsAfterChange(schedule.lines, this.#moves(before), this.#moves(after), now);
   }
 
   #calendar(name: string, version: number): Calendar {

@@ -12,7 +12,7 @@ import type { Log } from '../../base/telemetry.ts';
 import { nextDue } from '../../jobs/catch-up.ts';
 import { writeInstant } from '../../jobs/instant.ts';
 import { isNewerData } from '../../jobs/zone.ts';
-import { jobRow, statusRow } from '../state/applying.ts';
+import { jobRow } from '../state/applying.ts';
 import { isOutdated } from '../state/calendars.ts';
 import { COMMAND_ITEMS_MAX, type Replan } from '../state/command.ts';
 import { isAtLevel } from '../state/feature-level.ts';
@@ -20,7 +20,7 @@ import { keys } from '../state/row-keys.ts';
 import type { JobRow } from '../state/rows.ts';
 import type { State } from '../state/state.ts';
 import type { StatusRow } from '../state/status-row.ts';
-import { closeChain, openChain, undecided } from './chain.ts';
+import { closeChain, reopenChain, undecided } from './chain.ts';
 import type { Leader } from './leader.ts';
 import type { Schedules } from './schedules.ts';
 
@@ -162,8 +162,7 @@ export class ZoneRenewal {
       links += closing.items.length;
       if (jobs.length > 0 && links > COMMAND_ITEMS_MAX) break;
       // The default zone may be another one since the job was put: the job keeps that of then.
-      const origin = { nowMs, anchorMs: row.anchorMs, defaultZone: row.zone };
-      const opening = openChain(schedules, row.job, origin, statusRow(state, uid));
+      const opening = reopenChain(schedules, state, row, row.job, { nowMs, defaultZone: row.zone });
       jobs.push({ closing, opening });
     }
     if (jobs.length > 0) leader.propose({ type: 'renew-zones', nowMs, jobs });

@@ -217,6 +217,7 @@ function deletedView({
   anchorMs: _anchor,
   paused: _paused,
   quarantine: _quarantine,
+  exceptions: _exceptions,
   ...view
 }: JobView): JobView {
   return { ...view, job: jobOfAllLevels(view.job) };

@@ -32,6 +32,7 @@ export function jobView(source: RowSource, row: JobRow): JobView {
     dependentJobs,
     zone: row.zone,
     anchorMs: row.anchorMs,
+    ...(row.exceptions === undefined ? {} : { exceptions: row.exceptions }),
     createdMs: row.createdMs,
     modifiedIndex: row.modifiedIndex,
     missed: newestMiss(source, row.uid, status.fireHead),

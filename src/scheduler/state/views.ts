@@ -1,4 +1,5 @@
 /** What the state shows of its rows to those who answer clients. Times in ms; the doors write Dkron's JSON from it. */
+import type { Exceptions } from '../../jobs/reading.ts';
 import type { Caller, Signed } from '../../jobs/caller.ts';
 import type { ExecutionState } from '../../jobs/execution.ts';
 import type { FireOutcome, FireReason } from '../../jobs/fire.ts';
@@ -27,6 +28,8 @@ export interface JobView extends Signed {
   readonly zone: string;
   /** Where `@every` counts from; absent for a job that was deleted. */
   readonly anchorMs?: number;
+  /** For previews, which need the job's pinned days. Absent: none, or the job was deleted. */
+  readonly exceptions?: Exceptions;
   readonly createdMs: number;
   readonly modifiedIndex: number;
   /** Where the newest nominal times with an outcome were missed: these. `status` says nothing where no run begins. */
