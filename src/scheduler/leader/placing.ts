@@ -27,6 +27,7 @@ import { holdOf, pausesNow } from '../state/held-runs.ts';
 import { changeOfRun, jobOfRun } from '../state/job-of-run.ts';
 import { isApart, placeWaited } from '../state/left-out.ts';
 import { RESTART_MS } from '../state/look-until.ts';
+import { isAnyRunning, mustStartAlone } from '../state/overlaps.ts';
 import { keys } from '../state/row-keys.ts';
 import type { RunRow, WaitRow } from '../state/rows.ts';
 import { isScarce } from '../state/spare-room.ts';
@@ -69,6 +70,8 @@ interface Search {
   readonly pauses: Map<string, readonly PauseView[]>;
   /** The same: whether the job must not run now. */
   readonly blackouts: Map<string, boolean>;
+  /** The same: whether a run of the job is running, or was placed by this look. Only for jobs whose runs must not overlap. */
+  readonly running: Map<string, boolean>;
   /** As they will be with what this look has placed. */
   limits: readonly SharedLimit[];
   /** When the rate of a limit gives units to those that wait for them; infinite: nobody waits for that. */
@@ -120,6 +123,7 @@ export class Placing {
       hopeless: new Set(),
       pauses: new Map(),
       blackouts: new Map(),
+      running: new Map(),
       limits: state.limits,
       rateMs: Number.POSITIVE_INFINITY,
       isCut: false,
@@ -196,6 +200,8 @@ export class Placing {
         continue;
       }
       if (this.#isHeld(run, search)) continue;
+      const isAlone = mustStartAlone(this.#options.state, run);
+      if (isAlone && this.#isAnyRunning(run, search)) continue;
       const isWhole = ordinal === null;
       const job = isWhole || hasRates ? jobOfRun(this.#options.state, run) : undefined;
       if (isWhole && job !== undefined && this.#lacksParents(run, job)) continue;
@@ -222,6 +228,7 @@ export class Placing {
         continue;
       }
       inVain = 0;
+      if (isAlone) search.running.set(partsOfRun(run)[0], true);
       if (units !== null) search.limits = (isWhole ? withBegun : withStarted)(search.limits, units, nowMs, attempts);
       yield { run, ordinal, targets: found.targets };
     }
@@ -231,6 +238,13 @@ export class Placing {
     const { state } = this.#options;
     const [uid, key] = partsOfRun(run);
     return job.after !== null && lacksParents(state, { uid, job }, state.get<RunRow>(keys.run(uid, key)) as RunRow);
+  }
+
+  #isAnyRunning(run: string, { running }: Search): boolean {
+    const [uid] = partsOfRun(run);
+    const isRunning = running.get(uid) ?? isAnyRunning(this.#options.state, uid);
+    running.set(uid, isRunning);
+    return isRunning;
   }
 
   #isHeld(run: string, { pauses, blackouts, nowMs }: Search): boolean {

@@ -22,6 +22,7 @@ import { saysStatus } from './job-status.ts';
 import { isLarge, LOOKED_AT_MAX, lastOfTarget } from './large-run.ts';
 import { canWaitBeside, LEFT_OUT_LATER } from './left-out.ts';
 import { isAnyInTheWay } from './long-waits.ts';
+import { isEventWaiting } from './overlaps.ts';
 import { addPromises } from './promises.ts';
 import { contain, quarantineOf } from './quarantine.ts';
 import { finishedRun, jobView, runView } from './reader.ts';
@@ -197,7 +198,8 @@ export function isInTheWay(state: State, { uid, job }: JobRow, { openRuns, backf
 
 /** Whether an event that comes now starts no run. */
 export function isForbidden(state: State, row: JobRow): boolean {
-  return row.job.concurrency === 'forbid' && isInTheWay(state, row, statusRow(state, row.uid));
+  if (row.job.concurrency !== 'forbid') return false;
+  return isInTheWay(state, row, statusRow(state, row.uid)) || isEventWaiting(state, row.uid);
 }
 
 /** Of a job that replaces its runs, those that are open are stopped. True: the next one must wait until they have ended. */

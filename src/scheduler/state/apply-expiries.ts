@@ -13,6 +13,7 @@ import { isAtLevel } from './feature-level.ts';
 import { holdOf, pausesNow } from './held-runs.ts';
 import { jobOfRun } from './job-of-run.ts';
 import { lookUntil } from './look-until.ts';
+import { wouldOverlap } from './overlaps.ts';
 import { RESTORED } from './restored.ts';
 import { keys } from './row-keys.ts';
 import type { ExecutionRow, JobRow, NodeRow, RunRow, WaitRow } from './rows.ts';
@@ -49,6 +50,7 @@ function whyMissed(state: State, run: RunRow): FireReason {
   const { id, lack } = run;
   const row = jobRow(state, partsOfRun(id)[0]);
   if (row !== undefined && lacksParents(state, row, run)) return 'parents';
+  if (wouldOverlap(state, id)) return 'overlap';
   const limits = row?.job.limits ?? null;
   if (!hasUnits(state.limits, limits, state.meta.loggedMs)) return 'limit';
   // Units may be free and kept for an older run: with a node free too, they were what it waited for.

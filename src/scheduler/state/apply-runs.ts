@@ -13,6 +13,7 @@ import { holdOf, pausesNow } from './held-runs.ts';
 import { addLater } from './later.ts';
 import { placeWaited } from './left-out.ts';
 import { lookUntil } from './look-until.ts';
+import { wouldOverlap } from './overlaps.ts';
 import { watchWait } from './promises.ts';
 import { keys } from './row-keys.ts';
 import type { ExecutionRow, JobRow, NodeRow, RunRow, WaitRow } from './rows.ts';
@@ -201,7 +202,7 @@ export function assignWaiting(applying: Applying, item: AssignItem): void {
   const isLacking =
     !hasPlace(state.limits, job.limits, applying.loggedMs, targets.length) ||
     (isWhole && lacksParents(state, jobOfIt, row));
-  if (nodes === null || isLacking || waiting.isBehind === true || isHeld(applying, run)) {
+  if (nodes === null || isLacking || waiting.isBehind === true || isHeld(applying, run) || wouldOverlap(state, run)) {
     events.push({ type: 'waiting', wait: waiting });
     return;
   }

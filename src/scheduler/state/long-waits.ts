@@ -46,7 +46,8 @@ export function longWaits(state: State, { id, state: runState, targets, openTarg
   return [];
 }
 
-function* openRuns(state: State, uid: string): Iterable<RunRow> {
+/** The newest first, up to `ROWS_MAX` rows. */
+export function* openRuns(state: State, uid: string): Iterable<RunRow> {
   let key = statusRow(state, uid).openHead;
   for (let looks = 0; key !== null && looks < ROWS_MAX; ) {
     const run = state.get<RunRow>(keys.run(uid, key)) as RunRow;

@@ -1,0 +1,198 @@
+/** Runs of a `forbid` job that were held for more than ten minutes, and are then released. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Job } from '../../src/jobs/job.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { checkState } from './invariants.ts';
+import { MINUTE_MS, makeFinish, SECOND_MS } from './machine.ts';
+import { leadingServer, put } from './server.ts';
+
+const LONG_MS = 11 * MINUTE_MS;
+
+function setup(changes: Partial<Job> = {}, level = KNOWN_LEVEL) {
+  const server = leadingServer(4);
+  const { machine } = server;
+  machine.state.meta = { ...machine.state.meta, featureLevel: level };
+  const pass = (ms = 3 * SECOND_MS): void => {
+    server.advance(ms, ['n1']);
+    checkState(machine);
+  };
+  const close = (closed: readonly string[]): void => {
+    server.submit({ type: 'set-record', kind: 'calendar', name: 'freeze', value: { closed } });
+    pass();
+  };
+  close([]);
+  const job = {
+    targets: 1,
+    natsSubjects: ['orders'],
+    concurrency: 'forbid',
+    blackout: ['freeze'],
+    ...changes,
+  } as const;
+  const uid = put(server, job);
+  const edit = (news: Partial<Job>): void => {
+    put(server, { ...job, ...news });
+    pass();
+  };
+  const pause = (isOn: boolean): void => {
+    const wanted = isOn ? { untilMs: null, reason: '' } : null;
+    server.submit({ type: 'set-pause', of: { type: 'job', name: 'job' }, pause: wanted });
+    pass();
+  };
+  /** Returns the id of the event's run, or the code of the refusal. */
+  const send = (): string => {
+    const [answer] = server.submit({ type: 'run-job', name: 'job', isEvent: true });
+    pass();
+    const result = answer?.type === 'done' ? answer.result : undefined;
+    return result?.type === 'run' ? result.run.id : result?.type === 'refused' ? result.code : '';
+  };
+  const end = (execution: string, outcome: 'succeeded' | 'failed' = 'succeeded'): void => {
+    server.from({ type: 'finish', node: 'n1', boot: 1, finishes: [makeFinish(execution, outcome)] });
+    pass();
+  };
+  const executing = (): readonly string[] =>
+    [...machine.rows().values()].flatMap((row) =>
+      row.type === 'execution' && row.state === 'assigned' && row.id.startsWith(`${uid}-`) ? [row.id] : [],
+    );
+  /** Finishes every attempt as it starts, and returns how many ran at once at each step. */
+  const drain = (): readonly number[] => {
+    const counts: number[] = [];
+    for (let now = executing(); now.length > 0; now = executing()) {
+      counts.push(now.length);
+      for (const execution of now) end(execution);
+    }
+    return counts;
+  };
+  const holds = {
+    pause,
+    blackout: (isOn: boolean) => close(isOn ? ['thu'] : []),
+    'no node': (isOn: boolean) => edit(isOn ? { tags: { role: 'absent' } } : {}),
+  };
+  return { server, machine, uid, holds, pass, edit, send, end, executing, drain };
+}
+
+test('a second event is refused however long the first has been held', () => {
+  for (const kind of ['pause', 'blackout', 'no node'] as const) {
+    const { holds, pass, send, executing } = setup();
+    holds[kind](true);
+    const first = send();
+    pass(LONG_MS);
+
+    const second = send();
+    holds[kind](false);
+
+    assert.deepEqual([second, executing()], ['conflict', [`${first}-0-1`]], kind);
+  }
+});
+
+test('below level 10 both events are accepted and run at once, as in the released build', () => {
+  const { holds, pass, send, drain } = setup({}, 9);
+  holds.pause(true);
+  send();
+  pass(LONG_MS);
+  send();
+
+  holds.pause(false);
+
+  assert.deepEqual(drain(), [2]);
+});
+
+test('gathered events wait for the run that is held', () => {
+  const { holds, pass, send, drain } = setup({ gatherMs: 10 * SECOND_MS });
+  holds.pause(true);
+  send();
+  pass(LONG_MS);
+  send();
+  pass(MINUTE_MS);
+
+  holds.pause(false);
+  const first = drain();
+  pass(MINUTE_MS);
+
+  assert.deepEqual([...first, ...drain()], [1, 1]);
+});
+
+test('a held retry and a later event run one after another', () => {
+  const { holds, pass, send, end, drain } = setup({ retries: 1 });
+  const first = send();
+  holds.pause(true);
+  end(`${first}-0-1`, 'failed');
+  pass(LONG_MS);
+  send();
+
+  holds.pause(false);
+
+  assert.deepEqual(drain(), [1, 1]);
+});
+
+test('a held event and the run of a child that has passed it run one after another', () => {
+  for (const concurrency of ['forbid', 'queue'] as const) {
+    const { server, holds, pass, edit, send, end, drain } = setup({ concurrency, natsSubjects: null });
+    put(server, { name: 'parent', targets: 1 });
+    holds.blackout(true);
+    edit({ parentJob: 'parent' });
+    send();
+    pass(LONG_MS);
+    server.submit({ type: 'run-job', name: 'parent' });
+    pass();
+    end(server.told('n1', 'execute').at(0)?.items[0]?.execution as string);
+
+    holds.blackout(false);
+
+    assert.deepEqual(drain(), [1, 1], concurrency);
+  }
+});
+
+test('an event that was held by disabling its job waits for the scheduled run that has passed it', () => {
+  const { machine, uid, holds, pass, edit, send, drain } = setup();
+  holds['no node'](true);
+  send();
+  edit({ disabled: true });
+  pass(LONG_MS);
+  edit({ schedule: '0 12 12 * * *', tags: { role: 'absent' } });
+  pass(MINUTE_MS);
+
+  edit({});
+
+  assert.deepEqual(drain(), [1, 1]);
+  assert.deepEqual(machine.ledger(uid), ['ran 1 12:12:00']);
+});
+
+test('events that were accepted before the job forbade overlaps run one after another', () => {
+  const { holds, edit, send, drain } = setup();
+  edit({ concurrency: 'allow' });
+  holds.pause(true);
+  for (let events = 0; events < 3; events += 1) send();
+  edit({});
+
+  holds.pause(false);
+
+  assert.deepEqual(drain(), [1, 1, 1]);
+});
+
+test('manual runs still start together', () => {
+  const { server, holds, pass, drain } = setup();
+  holds.blackout(true);
+  for (let runs = 0; runs < 2; runs += 1) server.submit({ type: 'run-job', name: 'job' });
+  pass(LONG_MS);
+
+  holds.blackout(false);
+
+  assert.deepEqual(drain(), [2]);
+});
+
+test('apply refuses to start the second run, whatever the leader has planned', () => {
+  const { machine, uid, holds, edit, send } = setup();
+  edit({ concurrency: 'allow' });
+  holds.blackout(true);
+  const runs = [send(), send()];
+  edit({});
+  const targets = [machine.node('n2')];
+
+  machine.apply({ type: 'assign', nowMs: machine.nowMs, items: runs.map((run) => ({ run, ordinal: null, targets })) });
+
+  assert.deepEqual(
+    machine.openRuns(uid).map(({ state }) => state),
+    ['pending', 'running'],
+  );
+});
