@@ -1,5 +1,6 @@
 /** Calls of the public API, at the server that the page came from, with the token of whoever is signed in. */
 import type { Problem } from '../src/api/rows/answers.ts';
+import { readStaleness, type Staleness } from '../src/jobs/staleness.ts';
 import { isKnown, keyOf, noteAnswer } from './order-keys.ts';
 import { ROOT } from './root.ts';
 import { tokenHere } from './sign-in.ts';
@@ -28,6 +29,8 @@ export interface Reply<Body> {
   readonly node: string | null;
   /** The applied index that the answer shows; 0 if the server names none. */
   readonly index: number;
+  /** Null if the data is up to date. */
+  readonly staleness: Staleness | null;
 }
 
 export interface Request {
@@ -48,6 +51,7 @@ export async function ask<Body>(path: string, request: Request = {}): Promise<Re
     warning: warning === null ? null : decodeWarning(warning),
     node: headers.get('X-Whom'),
     index: Number(headers.get('X-Carillon-Index') ?? 0),
+    staleness: readStaleness((name) => headers.get(name)),
   };
 }
 

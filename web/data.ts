@@ -13,6 +13,7 @@ import {
   useQueries,
   useQuery,
 } from '@tanstack/react-query';
+import type { Staleness } from '../src/jobs/staleness.ts';
 import { ask, part, Refusal, type Reply } from './api.ts';
 import { dropDrafts } from './drafts.ts';
 import { followEvents, hasEvents } from './events.ts';
@@ -34,6 +35,8 @@ const RETRY_MS_MAX = 5_000;
 export const SMALLEST = '/v1/whoami';
 const SMALLEST_MS = 5_000;
 const ANSWER_MS = 60_000;
+/** The cheapest read of the state. Its headers tell whether the server's data is stale. */
+const STALENESS_PROBE = '/v1/settings';
 
 /** Whoever was signed in is a stranger now: the smallest question brings the page to the sign-in. */
 const lookForStranger = (error: Error, path?: unknown) => {
@@ -82,6 +85,18 @@ export function useApi<Body>(
   return useQuery(question(path, everyMs, load));
 }
 
+/** Null while the server's data is up to date. */
+export function useStaleness(): Staleness | null {
+  return useApi(STALENESS_PROBE).data?.staleness ?? null;
+}
+
+/** No event announces that a server has fallen behind, so any stale response triggers the probe. */
+function probeStaleness(): void {
+  const queryKey = [STALENESS_PROBE];
+  if (client.getQueryData<Reply<unknown>>(queryKey)?.staleness === null)
+    void client.refetchQueries({ queryKey }, { cancelRefetch: false });
+}
+
 /** The same for several at once, with answers in the order of the paths. */
 export function useEach<Body>(paths: readonly string[]): readonly UseQueryResult<Timed<Body>>[] {
   return useQueries({ queries: paths.map((path) => question<Body>(path, LATER_MS, ask)) });
@@ -98,6 +113,7 @@ function question<Body>(path: string | null, everyMs: number | false, load: type
       const limit = AbortSignal.timeout(path === SMALLEST ? SMALLEST_MS : ANSWER_MS);
       const reply = await load(path ?? '', { signal: AbortSignal.any([signal, limit]) });
       noteIndex(client, path ?? '', reply.index);
+      if (reply.staleness !== null && path !== STALENESS_PROBE) probeStaleness();
       return { ...reply, path, tookMs: Math.round(performance.now() - startedMs) };
     },
     refetchInterval:
@@ -105,6 +121,7 @@ function question<Body>(path: string | null, everyMs: number | false, load: type
       (({ state }) => {
         // The same token is wrong again: the server notes each try.
         const isStranger = state.error instanceof Refusal && state.error.status === 401;
+        if (!isStranger && path === STALENESS_PROBE && state.data?.staleness) return SOON_MS;
         const pauseMs = hasEvents() && !isMeasured ? CALM_MS : everyMs;
         return !isStranger && Math.max(pauseMs, (state.data?.tookMs ?? 0) / SHARE);
       }),
@@ -153,7 +170,8 @@ export function askOn<Item>(limit: number, answersMax: number): typeof ask<Page<
 }
 
 function isSame(old: Reply<unknown>, fresh: Reply<unknown>): boolean {
-  return old === fresh || (old.total === fresh.total && JSON.stringify(old.body) === JSON.stringify(fresh.body));
+  const textOf = ({ total, staleness, body }: Reply<unknown>): string => JSON.stringify([total, staleness, body]);
+  return old === fresh || textOf(old) === textOf(fresh);
 }
 
 export interface Order<Body = unknown> {

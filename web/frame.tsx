@@ -2,8 +2,9 @@
 import { type ReactNode, useState, useSyncExternalStore } from 'react';
 import { Link, useLocation } from 'wouter';
 import type { Cluster } from '../src/api/rows/cluster-answers.ts';
+import { type Staleness, stalenessText } from '../src/jobs/staleness.ts';
 import { Refusal } from './api.ts';
-import { SMALLEST, SOON_MS, useApi } from './data.ts';
+import { SMALLEST, SOON_MS, useApi, useStaleness } from './data.ts';
 import { withoutThisServer } from './health.ts';
 import { useNotice } from './notices.ts';
 import { Empty } from './parts/card.tsx';
@@ -12,7 +13,8 @@ import { ForeignNotice } from './parts/foreign-notice.tsx';
 import { Guard } from './parts/guard.tsx';
 import { TokenForm } from './parts/token-form.tsx';
 import { Who } from './parts/who.tsx';
-import { type ZoneChoice, ZoneContext } from './time.ts';
+import { clockAndZone, useZone, type ZoneChoice, ZoneContext } from './time.ts';
+import { capital } from './words.ts';
 
 const MENU = [
   ['/', 'Overview'],
@@ -32,14 +34,12 @@ const ZONES: readonly (readonly [ZoneChoice, string])[] = [
   ['utc', 'UTC'],
 ];
 
-/** Pages whose first sentence is about the cluster. */
-const SAY_IT_THEMSELVES = ['/', '/cluster'];
-
 export function Frame({ children }: { readonly children: ReactNode }) {
   const [zone, setZone] = useState<ZoneChoice>(() => (localStorage.getItem('zone') as ZoneChoice | null) ?? 'mine');
   const notice = useNotice();
   const [path] = useLocation();
   const cluster = useApi<Cluster>('/v1/cluster').data?.body;
+  const staleness = useStaleness();
   const server = useApi(SMALLEST, SOON_MS);
   const stranger = server.error instanceof Refusal && server.error.status === 401 ? server.error : undefined;
   // A new try takes nothing back before it has an answer.
@@ -80,12 +80,7 @@ export function Frame({ children }: { readonly children: ReactNode }) {
           before, and the page tries again by itself.
         </p>
       )}
-      {!isAway && cluster?.leader === null && !SAY_IT_THEMSELVES.includes(path) && (
-        <p className="away" role="alert">
-          No server leads now: nothing starts and nothing can be changed until most servers are there again. What you
-          see is how it was.
-        </p>
-      )}
+      {!isAway && staleness !== null && <StaleBanner staleness={staleness} />}
       <ForeignNotice />
       <main id="content" tabIndex={-1}>
         <Guard key={path}>
@@ -103,6 +98,16 @@ export function Frame({ children }: { readonly children: ReactNode }) {
         {notice.href !== undefined && <Link href={notice.href}>Look at it</Link>}
       </p>
     </ZoneContext>
+  );
+}
+
+function StaleBanner({ staleness }: { readonly staleness: Staleness }): ReactNode {
+  const zone = useZone();
+  return (
+    <p className="away" role="alert">
+      {capital(stalenessText(staleness, (atMs) => clockAndZone(atMs, zone, 'second')))}.
+      {staleness.reason === 'no-leader' && ' No job starts and nothing can be changed without a quorum of servers.'}
+    </p>
   );
 }
 

@@ -19,8 +19,9 @@ interface Troubles {
   readonly since: string;
 }
 
-export function headline(cluster: Cluster | undefined, troubles: Troubles | undefined): string {
+export function headline(cluster: Cluster | undefined, troubles: Troubles | undefined, isStale: boolean): string {
   if (cluster !== undefined && cluster.leader === null) return 'No server leads. Nothing starts now.';
+  if (isStale) return 'This server’s data is out of date.';
   if (cluster === undefined || troubles === undefined) return 'A moment …';
   const { needs, over, taken, since } = troubles;
   const inHand =

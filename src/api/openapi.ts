@@ -4,6 +4,7 @@
  *   rows ──► paths with parameters, bodies and answers ──► components
  */
 import type { Schema } from '../base/shape.ts';
+import { AS_OF_HEADER, STALE_HEADER } from '../jobs/staleness.ts';
 import type { JsonOut } from './json-text.ts';
 import { PROBLEM } from './rows/answers.ts';
 import type { OperationRow, Params } from './rows/row.ts';
@@ -37,6 +38,7 @@ export function openApiDocument(rows: Rows, everywhere: Params, version: string)
     paths,
     components: {
       schemas: Object.fromEntries([...components].toSorted(([left], [right]) => (left < right ? -1 : 1))),
+      headers: READ_HEADERS,
       securitySchemes: { token: { type: 'http', scheme: 'bearer', description: TOKEN } },
     },
   };
@@ -44,6 +46,21 @@ export function openApiDocument(rows: Rows, everywhere: Params, version: string)
 
 const TOKEN =
   'a token of `carillon token create`, or that of `--api-token-file`; each operation says which role it needs';
+
+const READ_HEADERS = {
+  [STALE_HEADER]: {
+    description: 'present if the data may be out of date: the server has no leader, or lags behind it',
+    schema: { type: 'string', enum: ['no-leader', 'lagging'] },
+  },
+  [AS_OF_HEADER]: {
+    description: `with \`${STALE_HEADER}\`: the data is complete at least up to this time`,
+    schema: { type: 'string', format: 'date-time' },
+  },
+};
+
+const READ_HEADER_REFERENCES = Object.fromEntries(
+  Object.keys(READ_HEADERS).map((name) => [name, { $ref: `#/components/headers/${name}` }]),
+);
 
 const TAGS = [
   { name: 'job', description: 'jobs and their nominal times' },
@@ -78,6 +95,7 @@ function operation(row: OperationRow, { id, url, everywhere, components }: Place
   // A run that goes on is answered with the same fields, as far as there are any.
   const goesOn = 'wait' in query && changes === 'runs' ? { '202': { description: 'the run goes on', content } } : {};
   const problem = { 'application/problem+json': { schema: reference(PROBLEM.schema, components) } };
+  const headers = row.isRead === true ? { headers: READ_HEADER_REFERENCES } : {};
   return {
     operationId: id,
     summary: does,
@@ -88,9 +106,9 @@ function operation(row: OperationRow, { id, url, everywhere, components }: Place
     parameters: [...inPath, ...parameters({ ...query, ...everywhere })],
     ...(sent === undefined ? {} : { requestBody: sent }),
     responses: {
-      [status]: { description: 'done', content },
+      [status]: { description: 'done', ...headers, content },
       ...goesOn,
-      '4XX': { description: 'the request is at fault', content: problem },
+      '4XX': { description: 'the request is at fault', ...headers, content: problem },
       '5XX': { description: 'the cluster cannot answer now', content: problem },
     },
   };

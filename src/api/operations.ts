@@ -12,6 +12,7 @@
  *                       └─ failures become problems, requests are counted
  */
 import { CodedError } from '../base/errors.ts';
+import { stalenessHeaders } from '../jobs/staleness.ts';
 import { admit, whileValid } from './access/authorize.ts';
 import { ACCESS } from './access/token-operations.ts';
 import { AUDIT_CODE } from './audit-operations.ts';
@@ -113,14 +114,31 @@ async function attempt(whole: ApiContext, door: Door, operation: Operation, give
     const { context, call } = await admit(whole, door, operation, given);
     if (level > 1) await mustBeKnownToAll(context, `'${name}'`, level);
     const answer =
-      isRead === true ? await look(context, run, call) : (refuseLate(context, call) ?? (await run(context, call)));
+      isRead === true
+        ? await read(context, operation, call)
+        : (refuseLate(context, call) ?? (await run(context, call)));
     return whileValid(context, call, hideSecrets(call.rights, answer));
   } catch (error) {
     return problemOf(error, whole.log, 'a request failed', { operation: name });
   }
 }
 
-const UNCONFIRMED = 'no server leads since this one started: the newest jobs and runs may be missing here';
+/** Marks the response of a server that has no leader or lags. Errors are marked too: "not found" may be out of date as well. */
+async function read(context: ApiContext, { name, run }: Operation, call: Call): Promise<Answer> {
+  const { backend, log } = context;
+  if (isConsistent(call.query)) {
+    await backend.catchUp();
+    return run(context, call);
+  }
+  // A server may catch up during a read, so it is checked first. A long poll shows the state at its end.
+  const isLongPoll = call.query['wait'] !== undefined;
+  const before = isLongPoll ? null : await backend.staleness();
+  const answer = await look(context, run, call).catch((error: unknown) =>
+    problemOf(error, log, 'a request failed', { operation: name }),
+  );
+  const staleness = isLongPoll ? await backend.staleness() : before;
+  return staleness === null ? answer : { ...answer, headers: { ...answer.headers, ...stalenessHeaders(staleness) } };
+}
 
 /**
  * What a client has just been told of by one server, it may ask of another one, behind a load balancer for instance: so
@@ -128,14 +146,11 @@ const UNCONFIRMED = 'no server leads since this one started: the newest jobs and
  */
 async function look(context: ApiContext, run: Operation['run'], call: Call): Promise<Answer> {
   const { backend } = context;
-  // Once for all reads: what it waits for is in the state that they then look at.
-  if (isConsistent(call.query)) await backend.catchUp();
   try {
-    const answer = await run(context, call);
-    return backend.isConfirmed ? answer : withWarnings(answer, [UNCONFIRMED]);
+    return await run(context, call);
   } catch (error) {
     const isNotFound = error instanceof CodedError && error.code === 'not-found';
-    if (!isNotFound || isConsistent(call.query)) throw error;
+    if (!isNotFound) throw error;
     const isNewest = await backend.catchUp().then(
       () => true,
       () => false,

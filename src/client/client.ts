@@ -1,6 +1,7 @@
 /** A client of the API with one way to call, over HTTP or over NATS, and what its replies say. */
 import type { OperationName } from '../api/operation-table.ts';
 import { CodedError, type ErrorCode, type Fault, messageOf } from '../base/errors.ts';
+import { readStaleness, type Staleness } from '../jobs/staleness.ts';
 import { withoutSecrets, withWhere } from './shown-address.ts';
 
 /** Where a client asks, and the names by which messages advise its user to ask elsewhere. */
@@ -25,6 +26,8 @@ export interface ClientOptions extends Target {
   readonly natsCreds?: Uint8Array | undefined;
   /** For people who wait, a line at a time. */
   readonly note?: ((text: string) => void) | undefined;
+  /** Called for each response from a server that has no leader or lags. */
+  readonly onStale?: (staleness: Staleness) => void;
   /** Default: none. Servers know the command line by that, and leave out of its answers the fields that say nothing. */
   readonly userAgent?: string;
   /** How the client names itself, for people who ask who did what. */
@@ -113,6 +116,11 @@ export function warningOf({ header }: ClientReply): string | undefined {
     // A percent sign of its own: shown as it came.
     return warning;
   }
+}
+
+export function reportStaleness({ onStale }: ClientOptions, header: ClientReply['header']): void {
+  const staleness = readStaleness(header);
+  if (staleness !== null) onStale?.(staleness);
 }
 
 /** All that a problem says. */

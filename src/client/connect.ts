@@ -14,8 +14,10 @@
  * The command line (`cli/`) uses the same parts. The types come from the table of operations, so a new operation needs nothing here.
  */
 import { CodedError } from '../base/errors.ts';
+import { writeInstant } from '../jobs/instant.ts';
+import { type Staleness, stalenessText } from '../jobs/staleness.ts';
 import type { OptionNames } from './client.ts';
-import { Connection } from './connection.ts';
+import { Connection, emitWarning } from './connection.ts';
 import { openClient } from './open-client.ts';
 
 export type { Member } from '../api/rows/cluster-answers.ts';
@@ -51,6 +53,7 @@ export async function connect(url: string | URL, options: ConnectOptions = {}): 
     token: options.token?.trim() || undefined,
     url: String(url).trim(),
     names: NAMES,
+    onStale: staleWarner(options.note ?? emitWarning),
     userAgent: 'carillon-client',
   });
   try {
@@ -63,6 +66,17 @@ export async function connect(url: string | URL, options: ConnectOptions = {}): 
 }
 
 const ANSWER_MS = 10_000;
+const STALE_WARNING_MS = 60_000;
+
+/** Warns at most once a minute: a program may read many times a second. */
+function staleWarner(warn: (text: string) => void): (staleness: Staleness) => void {
+  let nextMs = 0;
+  return (staleness) => {
+    if (performance.now() < nextMs) return;
+    nextMs = performance.now() + STALE_WARNING_MS;
+    warn(stalenessText(staleness, writeInstant));
+  };
+}
 
 const NAMES: OptionNames = {
   url: 'the url of connect()',

@@ -40,7 +40,7 @@ export class Connection {
   constructor(client: Client, note?: (text: string) => void) {
     this.#client = client;
     this.#note = note ?? (() => {});
-    this.#warn = note ?? ((text) => process.emitWarning(text, 'CarillonWarning'));
+    this.#warn = note ?? emitWarning;
   }
 
   /** Any operation of the API, such as `call('why', { name: 'report', time: '03:00' })`. */
@@ -151,6 +151,10 @@ export class Connection {
   #patience(): Patience {
     return new Patience({ note: this.#note, signal: this.#end.signal, isAnswered: true });
   }
+}
+
+export function emitWarning(text: string): void {
+  process.emitWarning(text, 'CarillonWarning');
 }
 
 export type EndedRun = Required<Omit<StartedRun, 'begins_at'>>;

@@ -14,6 +14,7 @@ import {
   EVENTS_SILENCE_MS,
   FILE_SILENCE_MS,
   RUN_TIMEOUT,
+  reportStaleness,
   unanswered,
   unreachable,
 } from './client.ts';
@@ -45,7 +46,10 @@ export function openHttpClient(options: ClientOptions): Client {
         headers['Content-Length'] = String(Buffer.byteLength(call.body));
       }
       // The agent dials, with TLS or without.
-      const request = http.request(url, { method, headers, agent, ...wanted.options }, resolve);
+      const request = http.request(url, { method, headers, agent, ...wanted.options }, (response) => {
+        reportStaleness(options, headerOf(response));
+        resolve(response);
+      });
       request.setSocketKeepAlive(true, PROBE_MS);
       let isSent = false;
       request.on('finish', () => {

@@ -30,6 +30,7 @@ import {
   EVENTS_SILENCE_MS,
   unanswered,
   unreachable,
+  reportStaleness,
 } from './client.ts';
 import { findCluster, STANDARD } from './nats-cluster.ts';
 import { runAndWait, type SendOnce } from './nats-run.ts';
@@ -76,7 +77,9 @@ export async function openNatsClient(options: ClientOptions): Promise<Client> {
     if (options.userAgent === undefined || !isRead(call.operation)) headers.set('Nats-Msg-Id', requestId);
     headers.set(UNTIL_HEADER, String(Date.now() + timeout + CLOCKS_MS));
     if (call.ifMatch) headers.set('If-Match', call.ifMatch);
-    return replyOf(await wire.connection.request(subjectOf(call), bodyOf(call), { timeout, headers }));
+    const reply = replyOf(await wire.connection.request(subjectOf(call), bodyOf(call), { timeout, headers }));
+    reportStaleness(options, reply.header);
+    return reply;
   };
   async function* eventsOf(connection: NatsConnection, call: ClientCall): AsyncGenerator<ClientEvent> {
     const inbox = createInbox();
@@ -88,6 +91,7 @@ export async function openNatsClient(options: ClientOptions): Promise<Client> {
         silence.refresh();
         if (message.headers?.code === NOBODY) throw failure(options, new Error('no responders'), 0);
         const reply = replyOf(message);
+        reportStaleness(options, reply.header);
         accepted(reply, options);
         if (reply.text === '') return;
         yield { id: reply.header(EVENT_HEADER) ?? '', text: reply.text };

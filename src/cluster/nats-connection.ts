@@ -43,6 +43,8 @@ export function openNatsConnection(options: NatsConnectionOptions): NatsConnecti
 export const PAYLOAD_BYTES_MIN = 640 * 1024;
 
 const NOT_YET = 'it has not been reached yet';
+/** Long enough to dial a few servers that are down before one that answers. */
+const MOVE_MS = 5_000;
 const CLOSE_MS = 500;
 const LINES_PER_MINUTE = 6;
 /** Unread by the server: many snapshot chunks, and far less than a process has to spare. */
@@ -61,6 +63,8 @@ export class NatsConnection {
   #fault = '';
   #problem: string | null = null;
   #retry: Timer | undefined;
+  /** Set while `tryOther` reconnects. That disconnection is our own, and an outage only if this timer fires. */
+  #move: Timer | undefined;
 
   constructor(options: NatsConnectionOptions) {
     this.#options = options;
@@ -85,7 +89,15 @@ export class NatsConnection {
 
   /** Goes on at another server of NATS, if there is one. */
   tryOther(): void {
-    if (this.#status === 'connected') void this.#client?.reconnect();
+    const { server } = this;
+    if (server === undefined || this.#move !== undefined) return;
+    this.#log.info('reconnecting to NATS: the other nodes may be reachable through another NATS server', { server });
+    this.#move = this.#options.clock.after(MOVE_MS, () => {
+      this.#move = undefined;
+      this.#log.warn('NATS is away', { server });
+      if (this.#problem === null) this.#setProblem(`the connection to ${server} could not be opened again`);
+    });
+    void this.#client?.reconnect();
   }
 
   get #isClosed(): boolean {
@@ -130,6 +142,7 @@ export class NatsConnection {
     if (this.#isClosed) return;
     this.#closing.abort();
     this.#retry?.cancel();
+    this.#move?.cancel();
     const client = this.#client;
     if (client !== undefined && this.#status === 'connected') await this.#lastFlush(client);
     for (const interest of this.#interests) interest.end();
@@ -187,12 +200,14 @@ export class NatsConnection {
   #onClientStatus(client: Client, status: Status): void {
     switch (status.type) {
       case 'disconnect':
-        if (this.#status === 'connected') this.#log.warn('NATS is away', { server: status.server });
-        this.#setProblem(`the connection to ${status.server} broke`);
+        if (this.#move === undefined) {
+          if (this.#status === 'connected') this.#log.warn('NATS is away', { server: status.server });
+          this.#setProblem(`the connection to ${status.server} broke`);
+        }
         this.#setStatus('away');
         return;
       case 'reconnect':
-        return this.#connected(client, 'NATS is back');
+        return this.#connected(client, this.#move === undefined ? 'NATS is back' : 'reconnected to NATS');
       case 'error': {
         const { error } = status;
         const message = error instanceof PermissionViolationError ? 'NATS permits it not' : 'NATS reports an error';
@@ -214,6 +229,8 @@ export class NatsConnection {
       void client.close();
       return;
     }
+    this.#move?.cancel();
+    this.#move = undefined;
     this.#window.reset();
     this.#log.info(message, { server: client.getServer() });
     this.#setStatus('connected');

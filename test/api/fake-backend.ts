@@ -27,6 +27,7 @@ import type { OutputPart, PartWanted } from '../../src/executors/executor.ts';
 import { createIntlZones } from '../../src/jobs/intl-zones.ts';
 import { fullJob, jobAtLevel, type ShortJob } from '../../src/jobs/job.ts';
 import type { LiveNode } from '../../src/jobs/job-check.ts';
+import type { Staleness } from '../../src/jobs/staleness.ts';
 import { Schedules } from '../../src/scheduler/leader/schedules.ts';
 import type { FinishedRun, JobResult, Result, Submission } from '../../src/scheduler/state/intent.ts';
 import type { RecordRow } from '../../src/scheduler/state/records.ts';
@@ -95,7 +96,8 @@ export class FakeBackend implements Backend {
   readonly membershipRequests: MembershipRequest[] = [];
   membershipAnswer: MembershipAnswer = { type: 'failed', code: 'no-leader', message: 'no server leads' };
   readonly listeners = new Set<ChangeListener>();
-  isConfirmed = true;
+  stale: Staleness | null = null;
+  staleness = async (): Promise<Staleness | null> => this.stale;
   catchUps = 0;
   catchUpFailure: Error | undefined;
   /** What other servers had already. */

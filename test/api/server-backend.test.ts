@@ -296,25 +296,28 @@ test('a server that starts waits for a leader to confirm its newest jobs, and sa
   const clock = new SystemClock();
   let nowMs = 0;
   clock.monotonic = () => nowMs;
-  let linearReads = 0;
-  const backend = backendOver(rowsOf(1), STORED, {
+  let hasLeader = false;
+  const rows = rowsOf(1).set(keys.meta, { loggedMs: Date.parse('2026-01-02T03:04:05.678Z') });
+  const backend = backendOver(rows, STORED, {
     clock,
     newest() {
-      linearReads += 1;
-      nowMs += 2_000;
-      return linearReads < 5 ? refused : STORED;
+      if (hasLeader) return STORED;
+      nowMs += 1_000;
+      return refused;
     },
   });
   const { call } = setup({ backend });
 
   const alone = await call('GET', '/v1/jobs/a/runs');
-  const readsAlone = linearReads;
-  await call('GET', '/v1/jobs/a/runs');
+  hasLeader = true;
   const led = await call('GET', '/v1/jobs/a/runs');
 
-  assert.deepEqual([alone.status, readsAlone], [200, 3]);
-  assert.match(String(alone.headers['carillon-warning']), /no server leads since this one started/);
-  assert.deepEqual([led.status, led.headers['carillon-warning']], [200, undefined]);
+  assert.ok(nowMs >= 5_000, 'it waited for a leader');
+  assert.deepEqual(
+    [alone.status, alone.headers['carillon-stale'], alone.headers['carillon-as-of']],
+    [200, 'no-leader', '2026-01-02T03:04:05Z'],
+  );
+  assert.deepEqual([led.status, led.headers['carillon-stale']], [200, undefined]);
 });
 
 test('a server that had a leader since its start answers its first read at once when the leader is lost', async () => {
@@ -392,8 +395,11 @@ function backendOver(
   const state: ActorRef<StateMessage, StoredAnswer> = {
     address: 'test/state',
     send: () => {},
-    ask: (message, _deadlineMs, done) =>
-      done('isLinearizable' in message && message.isLinearizable === true ? newest() : stored),
+    ask(message, _deadlineMs, done) {
+      const outcome = 'isLinearizable' in message && message.isLinearizable === true ? newest() : stored;
+      const isJob = message.type === 'read-job' && outcome.type === 'answer' && outcome.answer.type === 'stored';
+      done(isJob ? { type: 'answer', answer: { type: 'job', job: null } } : outcome);
+    },
   };
   const calls: ActorRef<CallsMessage, CallsAnswer> = {
     address: 'test/calls',

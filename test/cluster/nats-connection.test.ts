@@ -80,6 +80,34 @@ describe('a connection to NATS', { concurrency: true }, () => {
     assert.equal(problems.at(-1), null);
   });
 
+  test('a connection that reconnects to look for other nodes does not report NATS as away', async () => {
+    const { log, open } = setup();
+    const problems: (string | null)[] = [];
+    const connection = open(doorOf(await serve()), { onProblem: (problem) => void problems.push(problem) });
+    await reached(connection, 'connected');
+    problems.length = 0;
+
+    connection.tryOther();
+    await reached(connection, 'away');
+    await reached(connection, 'connected');
+
+    assert.deepEqual([log.lines.filter(({ level }) => level === 'warn'), problems], [[], []]);
+  });
+
+  test('a connection that cannot reconnect after looking for other nodes reports NATS as away', async () => {
+    const { log, open } = setup();
+    const server = await serve();
+    const connection = open(doorOf(server));
+    await reached(connection, 'connected');
+
+    const stopped = server.stop('SIGKILL');
+    connection.tryOther();
+    await stopped;
+
+    await log.has('NATS is away');
+    assert.equal(connection.status, 'away');
+  });
+
   test('one server of several that answers is enough', async () => {
     const { open } = setup();
     const server = await serve();

@@ -5,7 +5,7 @@ import type { Cluster, Member } from '../../src/api/rows/cluster-answers.ts';
 import type { Failures } from '../../src/api/rows/run-answers.ts';
 import { query } from '../api.ts';
 import { isPaused } from '../api-types.ts';
-import { useApi, useOrders } from '../data.ts';
+import { useApi, useOrders, useStaleness } from '../data.ts';
 import { isMended, sinceWords, useFailures, useSince } from '../failures.ts';
 import { describeCluster, headline } from '../health.ts';
 import { EXEC_JOB, useJobs } from '../jobs.ts';
@@ -34,6 +34,7 @@ export function OverviewPage() {
   const found = useFailures(since);
   const failures = found.data?.body;
   const cluster = useApi<Cluster>('/v1/cluster').data?.body;
+  const isStale = useStaleness() !== null;
   const members = useApi<readonly Member[]>('/v1/members').data?.body;
   const soon = useJobs({ _sort: 'next', _end: LINES_MAX }, CHOICE_MS);
   const names = useMemo(() => {
@@ -59,6 +60,7 @@ export function OverviewPage() {
                   ...countsOf(failures, late.length + waiting.length),
                   since: sinceWords(since, zone),
                 },
+                isStale,
               )
         }
         tab="Overview"

@@ -6,7 +6,7 @@ import type { ScoreLine, Why } from '../../src/api/rows/job-answers.ts';
 import type { Failures, ListedRun } from '../../src/api/rows/run-answers.ts';
 import { part, query } from '../api.ts';
 import { type Failure, isPaused, isTime } from '../api-types.ts';
-import { type Started, useApi, useOrders } from '../data.ts';
+import { type Started, useApi, useOrders, useStaleness } from '../data.ts';
 import { isMended } from '../failures.ts';
 import { needOfCluster } from '../health.ts';
 import { EXEC_JOB, nameOf } from '../jobs.ts';
@@ -61,6 +61,10 @@ export function NeedsCard(props: {
     ...waiting.map((run) => <Waits key={`${run.job} waits`} run={run} />),
     ...late.map((line) => <Late key={`${line.job} was late`} line={line} />),
   ];
+  const emptyText =
+    useStaleness() === null
+      ? 'Nothing. What fails, is missed or late stands here.'
+      : 'Nothing that this server knows of. Its data is out of date.';
   const mended = items.filter(isMended);
   const others = items.filter((item) => !item.is_lasting && !isMended(item));
   const most = isWhole ? Number.POSITIVE_INFINITY : SHOWN_MAX;
@@ -73,9 +77,7 @@ export function NeedsCard(props: {
       )}
       {failures === undefined && <Problem error={error} />}
       {needs.length === 0 && ofCluster === undefined && error === null && (
-        <p className="soft">
-          {failures === undefined ? 'Looking …' : 'Nothing. What fails, is missed or late stands here.'}
-        </p>
+        <p className="soft">{failures === undefined ? 'Looking …' : emptyText}</p>
       )}
       {needs.slice(0, most)}
       <Before title="Failed, and went well since" failures={mended.slice(0, left)} />

@@ -160,9 +160,7 @@ export function limitedBackend(
     schedules: whole.schedules,
     calendars: () => whole.calendars(),
     servers: () => whole.servers(),
-    get isConfirmed() {
-      return whole.isConfirmed;
-    },
+    staleness: () => whole.staleness(),
     catchUp: () => whole.catchUp(),
     health: () => whole.health(),
     metrics: () => whole.metrics(),

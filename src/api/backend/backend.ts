@@ -11,6 +11,7 @@ import type { MembershipAnswer, MembershipRequest } from '../../calls/membership
 import type { OutputPart, PartWanted } from '../../executors/executor.ts';
 import type { LiveNode } from '../../jobs/job-check.ts';
 import type { SharedLimit } from '../../jobs/shared-limit.ts';
+import type { Staleness } from '../../jobs/staleness.ts';
 import type { Schedules } from '../../scheduler/leader/schedules.ts';
 import type { BatchRow } from '../../scheduler/state/batches.ts';
 import type { ClusterLevel } from '../../scheduler/state/feature-level.ts';
@@ -163,8 +164,8 @@ export interface Backend {
   membership(request: MembershipRequest): Promise<MembershipAnswer>;
   /** Reads after it see every write that was acknowledged before it, on any server. Throws `no-leader`, `overloaded`. */
   catchUp(): Promise<void>;
-  /** False from the start of this server until a leader has confirmed what it has: newer jobs and runs may be missing. */
-  readonly isConfirmed: boolean;
+  /** Null if reads that start now are up to date; see `freshness.ts`. Throws where reads would be refused. */
+  staleness(): Promise<Staleness | null>;
   /** The state as this server has it, for a file. Throws `overloaded`. */
   backup(wanted: BackupWanted): Promise<AsyncGenerator<readonly BackupItem[]>>;
   /** Tells what has changed on disk, with the names of the jobs; first, that all has. Gives what ends it. */

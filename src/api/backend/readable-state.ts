@@ -29,7 +29,6 @@ export class ReadableState {
   readonly #options: ReadableStateOptions;
   readonly #startedMs: number;
   #isConfirmed = false;
-  #hasGivenUp = false;
   #confirming: Promise<number | undefined> | undefined;
 
   constructor(options: ReadableStateOptions) {
@@ -37,9 +36,10 @@ export class ReadableState {
     this.#startedMs = options.clock.monotonic();
   }
 
-  /** False while reads show what no leader has confirmed since the start. */
-  get isConfirmed(): boolean {
-    return this.#isConfirmed || !this.#hasGivenUp;
+  /** Waits as the first reads after a start do: until a leader has confirmed the state, or none has come in time. */
+  async started(): Promise<void> {
+    this.mustBeMember();
+    if (!this.#isConfirmed) await this.confirm();
   }
 
   mustBeMember(): void {
@@ -53,7 +53,6 @@ export class ReadableState {
     if (!isLinearizable && !this.#isConfirmed) {
       const index = await this.confirm();
       if (index !== undefined) return index;
-      this.#hasGivenUp = true;
     }
     return awaitStored(state, reader, clock, isLinearizable);
   }

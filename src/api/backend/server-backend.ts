@@ -37,6 +37,7 @@ import { countEnded } from './count-ended.ts';
 import { countStarts, type StartsRange } from './count-starts.ts';
 import { whyNoLeader } from './disk-facts.ts';
 import type { DiskReader } from './disk-reader.ts';
+import { Freshness } from './freshness.ts';
 import { JobIndex } from './job-index.ts';
 import { type AuditFilter, listAudit } from './list-audit.ts';
 import { type ExecutionOrder, LIST_MAX, listExecutions } from './list-executions.ts';
@@ -95,6 +96,7 @@ export class ServerBackend implements Backend {
   readonly #options: ServerBackendOptions;
   readonly #reader: DiskReader;
   readonly #state: ReadableState;
+  readonly #freshness: Freshness;
   readonly #marks = new NameMarks();
   readonly #jobIndex: JobIndex;
   readonly #facts: ClusterFacts;
@@ -104,7 +106,18 @@ export class ServerBackend implements Backend {
     this.#options = options;
     this.#reader = options.reader;
     this.#state = new ReadableState(options);
-    const { reader, changes, progressNow, cluster, clock } = options;
+    const { reader, changes, progressNow, cluster, clock, state } = options;
+    this.#freshness = new Freshness({
+      clock,
+      // Any name will do: unlike other reads, that of a job waits for no disk.
+      confirm: () =>
+        readJob(state, '', true).then(
+          () => true,
+          () => false,
+        ),
+      hasLeader: () => progressNow().leader !== null,
+      loggedMs: () => reader.get<MetaRow>(keys.meta)?.loggedMs ?? 0,
+    });
     this.#waiting = new WaitingRuns(reader, clock);
     this.#facts = new ClusterFacts(reader, cluster);
     this.#jobIndex = new JobIndex({ reader, changes, toldIndex: () => progressNow().storedIndex });
@@ -123,12 +136,14 @@ export class ServerBackend implements Backend {
   readAhead(): void {
     // Once the leader is lost, the first read would wait for another one.
     this.#state.confirm().catch(() => {});
+    this.#freshness.watch();
     // What lists of jobs are chosen by: of 100,000 jobs that takes seconds.
     this.#jobIndex.entries(0).catch(() => {});
   }
 
   /** Before the state on disk is closed. */
   close(): void {
+    this.#freshness.close();
     this.#jobIndex.close();
   }
 
@@ -352,8 +367,9 @@ export class ServerBackend implements Backend {
     await this.#state.stored(true);
   }
 
-  get isConfirmed(): boolean {
-    return this.#state.isConfirmed;
+  async staleness(): ReturnType<Backend['staleness']> {
+    await this.#state.started();
+    return this.#freshness.staleness();
   }
 
   async backup(wanted: BackupWanted): ReturnType<Backend['backup']> {

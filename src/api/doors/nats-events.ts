@@ -13,6 +13,7 @@ import { CodedError } from '../../base/errors.ts';
 import type { Clock } from '../../base/time.ts';
 import type { Answer, AnswerEvent } from '../call.ts';
 import { writeJson } from '../json-text.ts';
+import { limitHeader } from './header-limit.ts';
 
 export const EVENT_HEADER = 'Carillon-Event';
 /** How NATS says that nobody hears a subject. */
@@ -30,7 +31,7 @@ export const UNSURE_MS = 60_000;
 const BESIDE = '.beside';
 const HERE = '.here';
 
-type Told = Pick<Answer, 'isEndless'> & { readonly events: AsyncGenerator<AnswerEvent> };
+type Told = Pick<Answer, 'isEndless' | 'headers'> & { readonly events: AsyncGenerator<AnswerEvent> };
 
 export class NatsEvents {
   readonly #clock: Clock;
@@ -41,7 +42,8 @@ export class NatsEvents {
   }
 
   /** Rejects where the events fail. */
-  async send(connection: NatsConnection, request: ServiceMsg, { events, isEndless = false }: Told): Promise<void> {
+  async send(connection: NatsConnection, request: ServiceMsg, answer: Told): Promise<void> {
+    const { events, isEndless = false } = answer;
     const { reply } = request;
     if (reply === undefined || reply === '') return;
     let isHeard = true;
@@ -54,18 +56,21 @@ export class NatsEvents {
     const unsure = isEndless ? this.#clock.after(UNSURE_MS, end) : undefined;
     const inbox = createInbox();
     const answers = connection.subscribe(`${inbox}.*`, {
-      callback: (error, answer) => {
-        if (error === null && answer.headers?.code !== NOBODY) return;
+      callback: (error, message) => {
+        if (error === null && message.headers?.code !== NOBODY) return;
         // The client listens to this reply alone, so its end will show.
-        if (error === null && answer.subject.endsWith(BESIDE)) unsure?.cancel();
+        if (error === null && message.subject.endsWith(BESIDE)) unsure?.cancel();
         else stop();
       },
     });
     if (isEndless) connection.publish(reply.replace(/[^.]*$/, nuid.next()), '', { reply: inbox + BESIDE });
+    // As over HTTP, the response headers come once, at the start.
+    const unsent = Object.entries(answer.headers);
     try {
       for await (const told of events) {
         if (!isHeard) break;
         const headers = createHeaders();
+        for (const [name, value] of unsent.splice(0)) headers.set(name, limitHeader(value));
         if (told !== null && told.id !== '') headers.set(EVENT_HEADER, told.id);
         const text = told === null ? STILL_HERE : writeJson(told.event);
         const bytesMax = connection.info?.max_payload ?? PAYLOAD_BYTES;

@@ -103,6 +103,7 @@ export const CLUSTER_OPERATIONS = {
     http: ['GET /v1/settings'],
     nats: 'cluster.settings',
     answer: SETTINGS,
+    isRead: true,
   },
   'settings-set': {
     does: 'changes what jobs have that do not say, and how long outcomes are kept',

@@ -18,6 +18,8 @@ import {
 import { openClient } from '../../client/open-client.ts';
 import { Patience } from '../../client/patience.ts';
 import { withoutSecrets } from '../../client/shown-address.ts';
+import { writeInstant } from '../../jobs/instant.ts';
+import { type Staleness, stalenessText } from '../../jobs/staleness.ts';
 import { CLIENT_FAILED, exitOnMistake } from '../exit-codes.ts';
 import { withMeantJob } from './meant-name.ts';
 import { type Address, URL_DEFAULT, whereOf, withScheme } from './shown-address.ts';
@@ -79,8 +81,13 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
   const end = new AbortController();
   const patience = new Patience({ note: voice.note, signal: end.signal });
   let client: Client | undefined;
+  let isWarned = false;
+  const onStale = (staleness: Staleness): void => {
+    if (!isWarned) voice.warn(stalenessText(staleness, writeInstant));
+    isWarned = true;
+  };
   try {
-    const own = { names: NAMES, note: voice.note, userAgent: USER_AGENT, caller: ownName() };
+    const own = { names: NAMES, note: voice.note, onStale, userAgent: USER_AGENT, caller: ownName() };
     client = await openClient({ ...readOptions(flags), ...own });
     const open = client;
     process.exitCode = await action({

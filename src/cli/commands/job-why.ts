@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import type { Run } from '../../api/rows/run-answers.ts';
 import { parseItems, parseReply } from '../../client/client.ts';
 import { acts, given, type Session, textOf } from './client-command.ts';
-import { shownTime } from './output.ts';
+import { shownTime, staleCaveat } from './output.ts';
 
 interface Why {
   readonly time: string | null;
@@ -28,9 +28,11 @@ export function addWhy(job: Command): void {
   acts(why, async (session, _flags, name = '', ...words) => {
     const time = words.length === 0 ? undefined : words.join(' ').replace(STEP_TIME, '$1');
     const reply = await ask(session, name, time);
-    session.print(
-      session.isJson ? `${reply.text}\n` : await whyText(session, name, parseReply(reply) as unknown as Why),
-    );
+    if (session.isJson) session.print(`${reply.text}\n`);
+    else {
+      const why = parseReply(reply) as unknown as Why;
+      session.print(`${await whyText(session, name, why)}${staleCaveat(reply, why.zone)}`);
+    }
     return 0;
   });
 }

@@ -3,8 +3,9 @@ import { stripVTControlCharacters } from 'node:util';
 import { shorten } from '../../api/json-text.ts';
 import type { FieldChange } from '../../api/rows/audit-answers.ts';
 import { CodedError } from '../../base/errors.ts';
-import { parseReply } from '../../client/client.ts';
+import { type ClientReply, parseReply } from '../../client/client.ts';
 import { writeInstant, writeInstantIn } from '../../jobs/instant.ts';
+import { readStaleness } from '../../jobs/staleness.ts';
 import { type Session, textOf } from './client-command.ts';
 
 /** Columns aligned, header first; a text without rows says so. */
@@ -85,6 +86,14 @@ export function shownTime(instantMs: number, zone?: string): string {
   const offsetMs = zone === undefined ? -60_000 * new Date(instantMs).getTimezoneOffset() : offsetIn(zone, instantMs);
   if (offsetMs === 0) return writeInstant(instantMs);
   return writeInstantIn(instantMs, { zone: '', transitionsMs: [], offsetsMs: [offsetMs] });
+}
+
+/** The last line of output that would otherwise read as an all-clear. Empty if the response is up to date. */
+export function staleCaveat({ header }: ClientReply, zone?: string): string {
+  const staleness = readStaleness(header);
+  if (staleness === null) return '';
+  const period = staleness.asOfMs === null ? 'recently' : `after ${shownTime(staleness.asOfMs, zone)}`;
+  return `this server does not know what happened ${period}: runs may have failed or been missed\n`;
 }
 
 /** The zone of a job for `shownTime`. Undefined where no server tells it: the times are right all the same. */

@@ -6,7 +6,7 @@ import { parseReply } from '../../client/client.ts';
 import { asks, type ClientFlags, collect, textOf, wholeNumber } from './client-command.ts';
 import type { Document } from './job-file.ts';
 import { metadataQuery } from './name-values.ts';
-import { duration, pastTime, table, when } from './output.ts';
+import { duration, pastTime, staleCaveat, table, when } from './output.ts';
 
 interface FailuresFlags extends ClientFlags {
   readonly since: string;
@@ -35,7 +35,12 @@ export function addRunFailures(run: Command): void {
         limit: String(wholeNumber('--limit', limit)),
       },
     }),
-    (reply) => failuresTable(parseReply(reply)['items'] as readonly Document[], Date.now()),
+    (reply) => {
+      const items = parseReply(reply)['items'] as readonly Document[];
+      const caveat = staleCaveat(reply);
+      if (caveat === '') return failuresTable(items, Date.now());
+      return `${items.length === 0 ? 'no failures are known to this server\n' : failuresTable(items, Date.now())}${caveat}`;
+    },
   );
 }
 

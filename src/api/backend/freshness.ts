@@ -1,0 +1,99 @@
+/**
+ * Tracks whether this server's state is up to date. Neither the role nor the age of the log can tell: an isolated leader still
+ * believes that it leads, and an idle cluster logs nothing. So the server asks a quorum how far the log is committed (Raft's
+ * ReadIndex) and waits until it has applied that much. One confirmation serves all reads of the next two seconds.
+ */
+import { pauseOn } from '../../base/pause-on.ts';
+import type { Clock, Timer } from '../../base/time.ts';
+import type { Staleness } from '../../jobs/staleness.ts';
+
+export interface FreshnessOptions {
+  readonly clock: Clock;
+  /** Resolves to true once this server has applied every write that was acknowledged before the call. Never rejects. */
+  readonly confirm: () => Promise<boolean>;
+  readonly hasLeader: () => boolean;
+  /** The time of the newest entry on disk; 0 if there is none. */
+  readonly loggedMs: () => number;
+}
+
+const FRESH_MS = 2_000;
+const RETRY_MS = 100;
+/** Reads wait this many times `RETRY_MS` for a confirmation. Counted in steps, so that a pause of the process is not taken for lag. */
+const WAIT_STEPS = 20;
+const IDLE_CHECK_MS = 5_000;
+
+export class Freshness {
+  readonly #options: FreshnessOptions;
+  /** Monotonic. */
+  #freshUntilMs = Number.NEGATIVE_INFINITY;
+  /** Wall clock time at which the last successful confirmation began. */
+  #confirmedMs = 0;
+  /** Set while a check is running. It settles when the check ends or the wait is over, so a lagging server delays reads only once. */
+  #wait: Promise<void> | undefined;
+  #timer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(options: FreshnessOptions) {
+    this.#options = options;
+  }
+
+  /** Returns null if the state has every write that was acknowledged more than `FRESH_MS` ago. */
+  async staleness(): Promise<Staleness | null> {
+    const { clock, hasLeader, loggedMs } = this.#options;
+    if (!hasLeader() || !this.#isFresh) await this.#check();
+    if (this.#isFresh) return null;
+    // The log has the leader's time, which may be ahead of this clock.
+    const asOfMs = Math.min(Math.max(this.#confirmedMs, loggedMs()), clock.now());
+    return { reason: hasLeader() ? 'lagging' : 'no-leader', asOfMs: asOfMs === 0 ? null : asOfMs };
+  }
+
+  /** Keeps the as-of time recent while the cluster is idle. Otherwise it would be that of the last read or log entry. */
+  watch(): void {
+    const { clock, loggedMs } = this.#options;
+    const checkIfIdle = (): void => {
+      if (clock.now() - loggedMs() > FRESH_MS && !this.#isFresh) void this.#check();
+      this.watch();
+    };
+    this.#timer = clock.after(IDLE_CHECK_MS, checkIfIdle, IDLE_CHECK_MS / 10);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  get #isFresh(): boolean {
+    return this.#options.clock.monotonic() < this.#freshUntilMs;
+  }
+
+  #check(): Promise<void> {
+    this.#wait ??= new Promise((resolve) => {
+      const { clock } = this.#options;
+      let timer: Timer | undefined;
+      const waitSteps = (steps: number): void => {
+        if (steps === 0) resolve();
+        else timer = clock.after(RETRY_MS, () => waitSteps(steps - 1));
+      };
+      waitSteps(WAIT_STEPS);
+      void this.#confirmUntilFresh().then(() => {
+        timer?.cancel();
+        this.#wait = undefined;
+        resolve();
+      });
+    });
+    return this.#wait;
+  }
+
+  /** Gives up only when there is no leader to ask. */
+  async #confirmUntilFresh(): Promise<void> {
+    const { clock, confirm, hasLeader } = this.#options;
+    while (!this.#isClosed) {
+      const [startMs, wallMs] = [clock.monotonic(), clock.now()];
+      const isConfirmed = await confirm();
+      this.#freshUntilMs = isConfirmed ? startMs + FRESH_MS : Number.NEGATIVE_INFINITY;
+      if (isConfirmed) this.#confirmedMs = wallMs;
+      if (this.#isFresh || !hasLeader()) return;
+      if (!isConfirmed) await pauseOn(clock, RETRY_MS);
+    }
+  }
+}

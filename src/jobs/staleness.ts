@@ -1,0 +1,33 @@
+/** How a response tells its client that the data may be out of date. Shared by the server, the client and the web UI. */
+import { parseInstant, writeInstant } from './instant.ts';
+
+export const STALE_HEADER = 'Carillon-Stale';
+export const AS_OF_HEADER = 'Carillon-As-Of';
+
+export interface Staleness {
+  /** `lagging`: the server knows a leader, but could not confirm in time that it has the leader's data. */
+  readonly reason: 'no-leader' | 'lagging';
+  /** The data is complete at least up to this time. Null if the server cannot tell. */
+  readonly asOfMs: number | null;
+}
+
+export function stalenessHeaders({ reason, asOfMs }: Staleness): Record<string, string> {
+  if (asOfMs === null) return { [STALE_HEADER]: reason };
+  // Whole seconds: it is a lower bound, and people read it.
+  return { [STALE_HEADER]: reason, [AS_OF_HEADER]: writeInstant(Math.floor(asOfMs / 1_000) * 1_000) };
+}
+
+/** Returns null if the response is up to date. */
+export function readStaleness(header: (name: string) => string | null | undefined): Staleness | null {
+  const reason = header(STALE_HEADER);
+  if (!reason) return null;
+  const asOfMs = parseInstant(header(AS_OF_HEADER) ?? '') ?? null;
+  return { reason: reason === 'no-leader' ? reason : 'lagging', asOfMs };
+}
+
+/** A warning for people, who see times as `formatTime` writes them. */
+export function stalenessText({ reason, asOfMs }: Staleness, formatTime: (atMs: number) => string): string {
+  const cause = reason === 'no-leader' ? 'this server has no leader' : 'this server lags behind the leader';
+  if (asOfMs === null) return `${cause}: its data may be out of date`;
+  return `${cause}: its data is as of ${formatTime(asOfMs)}, and later runs and changes may be missing`;
+}

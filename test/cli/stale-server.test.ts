@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { connect } from '../../src/client/connect.ts';
+import { jobView, NOW_MS, runView } from '../api/fake-backend.ts';
+import { serve } from './cli.ts';
+
+const RUN = '0-2a-s7';
+const WARNING =
+  'this server has no leader: its data is as of 2026-11-25T12:00:00Z, and later runs and changes may be missing';
+
+async function withoutLeader() {
+  const served = await serve();
+  const { backend } = served;
+  const found = { run: runView(RUN, { cause: 's' }), executions: [], job: { ...jobView('a'), zone: 'Europe/Berlin' } };
+  backend.stored.set('a', found.job).set('b', jobView('b'));
+  backend.finished.set(RUN, found);
+  const time = { atMs: NOW_MS, outcome: 'ran', reason: '', previousMs: null, nextMs: null, index: 1 } as const;
+  backend.nominalTime = async () => ({ ...time, run: found });
+  backend.stale = { reason: 'no-leader', asOfMs: NOW_MS };
+  return served;
+}
+
+test('a command warns once of a stale server, and keeps its output and exit code', async () => {
+  const { cli, backend } = await withoutLeader();
+  const commands = [
+    ['job', 'get', 'a', '--json'],
+    ['run', 'logs', RUN],
+  ];
+
+  const stale = await Promise.all(commands.map((words) => cli(words)));
+  backend.stale = null;
+  const fresh = await Promise.all(commands.map((words) => cli(words)));
+
+  const warnings = [`${JSON.stringify({ warning: WARNING })}\n`, `warning: ${WARNING}\n`];
+  assert.deepEqual(
+    stale,
+    fresh.map((ended, index) => ({ ...ended, code: 0, error: `${warnings[index]}${ended.error}` })),
+  );
+});
+
+test('run failures gives no all-clear for a period that the server knows nothing about', async () => {
+  const { cli } = await withoutLeader();
+
+  const { code, out, error } = await cli(['run', 'failures'], undefined, { TZ: 'UTC' });
+
+  assert.deepEqual([code, error], [0, `warning: ${WARNING}\n`]);
+  assert.deepEqual(out.split('\n'), [
+    'no failures are known to this server',
+    'this server does not know what happened after 2026-11-25T12:00:00Z: runs may have failed or been missed',
+    '',
+  ]);
+});
+
+test('job why says where the knowledge of a stale server ends, in the time zone of the job', async () => {
+  const { cli } = await withoutLeader();
+
+  const { code, out } = await cli(['job', 'why', 'a']);
+
+  assert.equal(code, 0);
+  assert.match(out, /it ran: succeeded\n.*\nthis server does not know what happened after 2026-11-25T13:00:00\+01:00/s);
+});
+
+test('the client library warns of a stale server, but not on every read', async () => {
+  const { url } = await withoutLeader();
+  const notes: string[] = [];
+  const carillon = await connect(url, { note: (text) => void notes.push(text) });
+
+  await carillon.call('get', { name: 'a' });
+  await carillon.call('get', { name: 'b' });
+  await carillon.close();
+
+  assert.deepEqual(notes, [WARNING]);
+});
