@@ -12,7 +12,7 @@
  *                       └─ failures become problems, requests are counted
  */
 import { CodedError } from '../base/errors.ts';
-import { stalenessHeaders } from '../jobs/staleness.ts';
+import { stalenessHeaders, stalenessWarning } from '../jobs/staleness.ts';
 import { admit, whileValid } from './access/authorize.ts';
 import { ACCESS } from './access/token-operations.ts';
 import { AUDIT_CODE } from './audit-operations.ts';
@@ -25,6 +25,7 @@ import {
   type Door,
   mustBeKnownToAll,
   type Operation,
+  withWarnings,
   withWarnings,
 } from './call.ts';
 import { CLUSTER_SETTINGS } from './cluster-settings.ts';
@@ -137,7 +138,9 @@ async function read(context: ApiContext, { name, run }: Operation, call: Call): 
     problemOf(error, log, 'a request failed', { operation: name }),
   );
   const staleness = isLongPoll ? await backend.staleness() : before;
-  return staleness === null ? answer : { ...answer, headers: { ...answer.headers, ...stalenessHeaders(staleness) } };
+  if (staleness === null) return answer;
+  const headers = { ...answer.headers, ...stalenessHeaders(staleness) };
+  return withWarnings({ ...answer, headers }, [stalenessWarning(staleness)]);
 }
 
 /**

@@ -1,7 +1,7 @@
 /** A client of the API with one way to call, over HTTP or over NATS, and what its replies say. */
 import type { OperationName } from '../api/operation-table.ts';
 import { CodedError, type ErrorCode, type Fault, messageOf } from '../base/errors.ts';
-import { readStaleness, type Staleness } from '../jobs/staleness.ts';
+import { readStaleness, type Staleness, stalenessWarning } from '../jobs/staleness.ts';
 import { withoutSecrets, withWhere } from './shown-address.ts';
 
 /** Where a client asks, and the names by which messages advise its user to ask elsewhere. */
@@ -107,9 +107,14 @@ export function accepted(reply: ClientReply, target: Target, where = ''): Client
   throw failureOf({ code, detail: reply.status === 401 ? `${detail}\n${target.names.token}` : detail, errors }, where);
 }
 
-/** Of a call that was done. Warnings travel escaped, since headers are ASCII. */
+/** The warnings of a successful request, without that of a stale read, which goes to `onStale`. Headers are ASCII, so they are escaped. */
 export function warningOf({ header }: ClientReply): string | undefined {
-  const warning = header('Carillon-Warning');
+  const staleness = readStaleness(header);
+  const stale = staleness && stalenessWarning(staleness);
+  const others = header('Carillon-Warning')
+    ?.split('; ')
+    .filter((part) => part !== stale);
+  const warning = others?.join('; ') || undefined;
   try {
     return warning && decodeURIComponent(warning);
   } catch {

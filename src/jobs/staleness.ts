@@ -13,8 +13,17 @@ export interface Staleness {
 
 export function stalenessHeaders({ reason, asOfMs }: Staleness): Record<string, string> {
   if (asOfMs === null) return { [STALE_HEADER]: reason };
-  // Whole seconds: it is a lower bound, and people read it.
-  return { [STALE_HEADER]: reason, [AS_OF_HEADER]: writeInstant(Math.floor(asOfMs / 1_000) * 1_000) };
+  return { [STALE_HEADER]: reason, [AS_OF_HEADER]: writeAsOf(asOfMs) };
+}
+
+/** The sentence in `Carillon-Warning`, for clients that do not know the headers above. */
+export function stalenessWarning(staleness: Staleness): string {
+  return stalenessText(staleness, writeAsOf);
+}
+
+/** Whole seconds: it is a lower bound, and people read it. */
+function writeAsOf(asOfMs: number): string {
+  return writeInstant(Math.floor(asOfMs / 1_000) * 1_000);
 }
 
 /** Returns null if the response is up to date. */

@@ -46,6 +46,15 @@ test('every read from a stale server is marked over NATS, a stream in its first 
   }
 });
 
+test('released clients, which know only Carillon-Warning, are warned too', async () => {
+  const { backend, call } = setup();
+  backend.stale = STALE;
+
+  const { headers } = await call('GET', '/v1/jobs');
+
+  assert.match(String(headers['carillon-warning']), new RegExp(`lags behind the leader: its data is as of ${AS_OF}`));
+});
+
 test('up-to-date reads and consistent reads are not marked', async () => {
   const { backend, call } = setup();
 

@@ -28,7 +28,7 @@ import { type DockerDaemon, prepareDocker, startDockerDaemon } from './docker-da
 import { prepareEarlierImage } from './earlier-image.ts';
 
 /** The last build before this one that was given out. */
-const EARLIER = process.env['CARILLON_UPGRADE_FROM'] ?? '46da4b88';
+const EARLIER = process.env['CARILLON_UPGRADE_FROM'] ?? '9c52d5a6';
 const UP = ['up', '--no-build', '--detach'] as const;
 const START_MS_MAX = 240_000;
 const AWAY_MS = 10_000;
