@@ -412,3 +412,13 @@ test('a NATS that stays away is told six times a minute, not at each try', async
 
   assert.equal(log.lines.length, 6);
 });
+
+test('a long warning is truncated at the same limit as over HTTP', async () => {
+  const { request, backend } = await setup();
+  backend.level = 9;
+  const schedule = Array.from({ length: 20 }, (_, hour) => `* 5-49 ${hour} * * SUN`).join('\n');
+
+  const stored = await request('job.put', { name: 'x', command: 'true', targets: 1, schedule });
+
+  assert.match(stored.headers?.get('Carillon-Warning') ?? '', /^.{2033}\.\.\. \(truncated\)$/);
+});

@@ -10,6 +10,7 @@ import { CALLER_HEADER } from '../http-names.ts';
 import { parseJson, shorten, writeJson } from '../json-text.ts';
 import { problem, problemOf } from '../problem.ts';
 import { UNTIL_HEADER } from '../until.ts';
+import { limitHeader } from './header-limit.ts';
 import { NatsEvents } from './nats-events.ts';
 import { readNatsCaller } from './read-caller.ts';
 import { type FittingAnswer, fitAnswer } from './shorten-answer.ts';
@@ -105,7 +106,7 @@ export class NatsCalls {
   #write(message: ServiceMsg, { answer, text }: FittingAnswer): void {
     if (this.#connection()?.isClosed() !== false) return;
     const headers = createHeaders();
-    for (const [name, value] of Object.entries(answer.headers)) headers.set(name, shorten(value, 1_000));
+    for (const [name, value] of Object.entries(answer.headers)) headers.set(name, limitHeader(value));
     if (answer.isProblem === true) {
       message.respondError(answer.status, errorLineOf(answer), text, { headers });
     } else {

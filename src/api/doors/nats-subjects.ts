@@ -11,6 +11,7 @@ import { rateLimited } from '../../base/rate-limited.ts';
 import type { Log } from '../../base/telemetry.ts';
 import type { Answer, ApiContext } from '../call.ts';
 import { shorten, writeJson } from '../json-text.ts';
+import { limitHeader } from './header-limit.ts';
 import { type JobMessage, MessageBuffer } from './nats-buffer.ts';
 import { errorLineOf } from './nats-calls.ts';
 import { readNatsCaller } from './read-caller.ts';
@@ -153,7 +154,7 @@ export class JobSubjects {
   #respond(reply: string, answer: Answer): void {
     const headers = createHeaders();
     try {
-      for (const [name, value] of Object.entries(answer.headers)) headers.set(name, value);
+      for (const [name, value] of Object.entries(answer.headers)) headers.set(name, limitHeader(value));
       if (answer.isProblem === true) {
         headers.set('Nats-Service-Error-Code', String(answer.status));
         headers.set('Nats-Service-Error', errorLineOf(answer));
