@@ -26,7 +26,6 @@ import {
   mustBeKnownToAll,
   type Operation,
   withWarnings,
-  withWarnings,
 } from './call.ts';
 import { CLUSTER_SETTINGS } from './cluster-settings.ts';
 import { DKRON } from './dkron-operations.ts';
