@@ -7,7 +7,7 @@ import { decodeText } from '../base/text.ts';
 import type { Caller } from '../jobs/caller.ts';
 import type { Job, Json } from '../jobs/job.ts';
 import { kindOf } from '../jobs/options/executor-kinds.ts';
-import { fillText, keptAsText } from '../jobs/secrets/references.ts';
+import { fillText, withoutReferences } from '../jobs/secrets/references.ts';
 import { startsBy } from '../jobs/starts-by.ts';
 import type { EventRun, RunOutcome } from '../scheduler/state/intent.ts';
 import { isSameToken } from './access/token-text.ts';
@@ -157,12 +157,11 @@ function changeOfEvent(job: Job, body: Uint8Array): Pick<EventRun, 'change'> {
 
 /** The sender is a stranger: whatever looks like the name of a secret stays text. */
 function payloadOf(job: Job, body: Uint8Array) {
-  const kind = kindOf(job.executor);
-  if (kind?.payload === null) return {};
-  const sent = textOf(body);
-  const text = kind?.payload.isBase64 === true ? sent : keptAsText(sent);
+  if (kindOf(job.executor)?.payload === null) return {};
+  const text = textOf(body);
   const read = jsonIn(text);
-  return read === undefined ? changeOf(job, { payload: text }) : changeOf(job, { payload: read }, text);
+  const change = read === undefined ? changeOf(job, { payload: text }) : changeOf(job, { payload: read }, text);
+  return { ...change, executorConfig: withoutReferences(change.executorConfig ?? {}) };
 }
 
 /** Programs send events. A zero among the first bytes is data, which a guess at UTF-16 would garble. */

@@ -120,3 +120,23 @@ test("no spelling of a runner's payload or input reaches the executor as a secre
     { numRuns: 300 },
   );
 });
+
+test('a webhook body stays text, however it is decoded', async () => {
+  const api = overrides();
+  await api.put({ ...FUNCTION, webhook_secret: 'a-long-secret', gather: '1m' });
+  const nested = JSON.stringify([ESCAPED]);
+  const cases = [
+    // Each of two decoders drops one byte order mark.
+    ['\uFEFF\uFEFF["secret:other"]', ['secret:other']],
+    [ESCAPED, ['secret:other']],
+    [nested, ['["secret:other"]']],
+    [`a ${inside('other')}`, `a ${inside('other')}`],
+    ['{"secret:other": "$secret:other"}', { note: 'none', 'secret:other': '$secret:other' }],
+  ] as const;
+
+  for (const [body, input] of cases) {
+    const reply = await api.ask('runner', 'POST', '/v1/hooks/job?key=a-long-secret', body);
+
+    assert.deepEqual(api.configOf(reply)['input'], input, body);
+  }
+});

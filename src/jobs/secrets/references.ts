@@ -134,6 +134,11 @@ export function keptAsText(text: string): string {
   return text.replace(INSIDE, (_all, signs: string, name: string) => `${signs}${signs}{secret:${name}}`);
 }
 
+/** Escapes every reference in a run's payload options. Call it last: decoding the options afterwards could create a reference. */
+export function withoutReferences(config: ExecutorConfig): ExecutorConfig {
+  return mapTexts(config, keptAsText) as ExecutorConfig;
+}
+
 function isJsonText(text: string): boolean {
   if (!/^\s*[[{]/.test(text)) return false;
   try {
