@@ -1,6 +1,6 @@
 /**
- * Most fields of a record are at their default. Those are left out where it is written, which makes it a third as long
- * and twice as quick to write and to read. The order of the fields is that of the defaults, whoever made the record.
+ * Omits fields that have their default value, which makes a typical record a third of the size and twice as fast to
+ * write and read. The field order is always that of `defaults`.
  */
 export function withoutDefaults<Full extends object>(full: Full, defaults: Full): Partial<Full> {
   const short: Partial<Full> = {};

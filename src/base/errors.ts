@@ -1,9 +1,9 @@
 /**
- * Every failure that a caller can act on has a code. Code is the contract, message is for people: it says what
- * happened, to what, and what to do. The HTTP status and the exit code of each stand in one table of `api/` and `cli/`.
+ * Every error that a caller can act on has a code. The code is the stable contract; the message tells a person what
+ * happened and what to do. Tables in `api/` and `cli/` map codes to HTTP statuses and exit codes.
  */
 export type ErrorCode =
-  // The request is at fault.
+  // The request is rejected.
   | 'invalid'
   | 'unauthorized'
   | 'forbidden'
@@ -13,17 +13,17 @@ export type ErrorCode =
   | 'too-large'
   | 'request-id-reused'
   | 'overloaded'
-  // The cluster cannot answer now.
+  // The cluster is temporarily unavailable.
   | 'no-leader'
   | 'not-leader'
   | 'outcome-unknown'
   | 'storage-low'
-  // An actor or a thread is gone, full or slow.
+  // An actor or thread is stopped, overloaded or slow.
   | 'deadline'
   | 'stopped'
   | 'thread-died'
   | 'mailbox-full'
-  // A node cannot start or go on.
+  // A node cannot start or continue.
   | 'settings'
   | 'address-in-use'
   | 'foreign-directory'
@@ -32,16 +32,16 @@ export type ErrorCode =
   | 'storage-failed'
   | 'internal';
 
-/** Which field of a request was wrong, what it was, and what is allowed there. */
+/** An invalid field: its name, its value, and what is allowed. */
 export interface Fault {
   readonly field: string;
   readonly value: unknown;
   readonly allowed: string;
-  /** What is wrong, in words, without field and value. */
+  /** What is wrong, without repeating the field or value. */
   readonly message: string;
 }
 
-/** The one error class of Carillon. Crosses threads and wires as `{ code, message, faults }`. */
+/** Carillon's error class. It is serialised between threads and nodes as `{ code, message, faults }`. */
 export class CodedError extends Error {
   readonly code: ErrorCode;
   readonly faults: readonly Fault[];
@@ -58,22 +58,25 @@ export class CodedError extends Error {
   }
 }
 
-/** The command line finds these words in a refusal, and adds the name that was meant. */
+/** The CLI matches this wording to append a spelling suggestion. */
 export function noSuch(kind: string, name: string): string {
   return `there is no ${kind} '${name}'`;
 }
 
-/** The default branch of an exhaustive `switch`: a new variant fails to compile here. */
+/** For the default branch of an exhaustive `switch`: an unhandled variant fails to compile. */
 export function unreachable(value: never): never {
   throw new Error(`unreachable: ${JSON.stringify(value)}`);
 }
 
-/** What was thrown, in words, with its causes: of a failed `fetch` they alone say why. A message of ours says all by itself. */
+/**
+ * Returns an error's message with its causes, without which a failed `fetch` says nothing. A `CodedError` message is
+ * complete, so its causes are omitted.
+ */
 export function messageOf(error: unknown): string {
   return describe(error, CAUSES_MAX);
 }
 
-/** An error may be its own cause. */
+/** Guards against cyclic causes. */
 const CAUSES_MAX = 4;
 
 function describe(error: unknown, causesMax: number): string {
@@ -87,7 +90,7 @@ function describe(error: unknown, causesMax: number): string {
   return text.includes(why) ? text : `${text}: ${why}`;
 }
 
-/** Where it was thrown, for people who know the code, and the causes, which a stack does not name. */
+/** Returns the stack trace plus the causes, which a stack trace omits. */
 export function stackOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { stack = String(error), cause } = error;
@@ -95,7 +98,7 @@ export function stackOf(error: unknown): string {
   return causes instanceof Error ? `${stack}\ncause: ${messageOf(causes)}` : stack;
 }
 
-/** The same error, whose message begins with the address unless it names the address already. */
+/** Prefixes the error's message with the address, in place, unless it already contains it. */
 export function atAddress<Thrown>(address: string, error: Thrown): Thrown {
   if (error instanceof Error && !(error instanceof AggregateError) && !error.message.includes(address))
     error.message = `${address}: ${messageOf(error)}`;

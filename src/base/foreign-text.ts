@@ -1,11 +1,11 @@
-/** Files that people send in place of JSON: what each one is, and how JSON comes of it. */
+/** Recognises formats that users send by mistake instead of JSON, so that the error can say how to convert them. */
 
-/** The beginning says enough. */
+/** Only the start of the text is examined. */
 const LOOK_CHARACTERS = 8_192;
 
 /**
- * Of a text that is not JSON: its format and what to do, to follow `it looks like`, such as "YAML: yq -o=json FILE writes it as JSON".
- * Undefined: it is broken JSON, or nothing that is known here.
+ * Returns the format and a remedy, worded to follow "it looks like", such as "YAML: yq -o=json FILE writes it as JSON".
+ * Returns undefined for malformed JSON or an unknown format.
  */
 export function describeForeign(text: string): string | undefined {
   const lines = text
@@ -16,7 +16,7 @@ export function describeForeign(text: string): string | undefined {
   return FORMATS.find(({ isIt }) => isIt(lines))?.description(lines.join('\n'));
 }
 
-/** Of bytes that hold no text: how they are packed, and what unpacks them. */
+/** If the bytes are compressed, returns the format and the tool that unpacks it. */
 export function describePacked(bytes: Uint8Array): string | undefined {
   const begin = Buffer.from(bytes.subarray(0, 6)).toString('hex');
   const format = PACKED.find(([magic]) => magic.test(begin));
@@ -28,19 +28,19 @@ const PACKED: readonly (readonly [magic: RegExp, format: string, tool: string])[
   [/^504b0304/, 'zip', 'unzip'],
   [/^28b52ffd/, 'zstd', 'unzstd'],
   [/^fd377a585a00/, 'xz', 'unxz'],
-  // A password may begin with its first three bytes, BZh.
+  // Match more than the magic `BZh`, with which a password could start.
   [/^425a683[1-9]3141/, 'bzip2', 'bunzip2'],
 ];
 
 interface Format {
-  /** Of the lines that are neither blank nor comments. */
+  /** Receives the lines without blank lines and comments. */
   readonly isIt: (lines: readonly string[]) => boolean;
   readonly description: (text: string) => string;
 }
 
 const CRON_LINE = /^\s*(?:(?:[\d*][\d*,/-]*\s+){2}(?:[\d*a-z][\w*,/-]*\s+){3}|@[a-z]+\s+)[\w./~$([{"'\\!:]/i;
 
-/** The first that fits counts. */
+/** The first match wins. */
 const FORMATS: readonly Format[] = [
   {
     isIt: ([first = '']) => /^<(?:!doctype html|html|head|body)\b/i.test(first),
@@ -76,7 +76,7 @@ const FORMATS: readonly Format[] = [
   },
 ];
 
-/** One that its first line shows, and `second` at the beginning of the next. */
+/** A format recognised by a pattern for its first line and, optionally, a prefix of its second. */
 function format(pattern: RegExp, description: string, second = ''): Format {
   return {
     isIt: ([first = '', next = '']) => pattern.test(first) && next.startsWith(second),

@@ -1,11 +1,11 @@
-/** JSON text taken apart without being understood, so that what is passed on stays as it was written. */
+/** Splits JSON text without parsing the values, so that they can be passed on exactly as written. */
 
 const STRING = String.raw`"(?:[^"\\]+|\\.)*"`;
 const TOKENS = new RegExp(`${STRING}|[{}[\\],]`, 'gs');
 const NAME = new RegExp(`^(${STRING})\\s*:\\s*(.*)$`, 's');
 const BLANKS = new RegExp(`(${STRING})|\\s+`, 'gs');
 
-/** The texts of a list's items, or of an object's members. `text` must be valid. */
+/** Returns the source text of each array item or object member. `text` must be valid JSON. */
 export function partsOf(text: string): readonly string[] {
   const parts: string[] = [];
   let depth = 0;
@@ -27,7 +27,7 @@ export function partsOf(text: string): readonly string[] {
   return parts;
 }
 
-/** The texts of an object's values by their names; of two with one name the last counts, as in `JSON.parse`. */
+/** Returns the source text of an object's values by key. The last duplicate key wins, as in `JSON.parse`. */
 export function membersOf(text: string): ReadonlyMap<string, string> {
   return new Map(
     partsOf(text).map((part) => {
@@ -37,7 +37,7 @@ export function membersOf(text: string): ReadonlyMap<string, string> {
   );
 }
 
-/** As `JSON.parse`, but integers beyond 2^53 are `bigint`. */
+/** Like `JSON.parse`, but integers beyond 2^53 become `bigint`. */
 export function parseExactly(text: string): unknown {
   const value = text.trim();
   if (value.startsWith('[')) return partsOf(value).map(parseExactly);
@@ -47,7 +47,7 @@ export function parseExactly(text: string): unknown {
   return typeof read === 'number' && !Number.isSafeInteger(read) && /^-?\d+$/.test(value) ? BigInt(value) : read;
 }
 
-/** As `JSON.stringify` writes it, but for numbers, and the order and the number of members: these stay. */
+/** Formats like `JSON.stringify`, but preserves number literals, member order and duplicate keys. */
 export function compactJson(text: string): string {
   return text.replace(BLANKS, (_all, quoted: string | undefined) =>
     quoted === undefined ? '' : JSON.stringify(JSON.parse(quoted)),

@@ -1,23 +1,23 @@
 /**
- * Replaces the secrets of an attempt in all that it writes and answers, also in the forms in which programs print them: base64 (also
- * as a part of a longer text, such as `user:password`), as a part of an address, as a string of JSON, and line by line.
+ * Redacts secrets from an attempt's output and result. It also matches common encodings: base64 (even inside a longer
+ * value such as `user:password`), URL encoding, JSON escapes, and the single lines of a multi-line secret.
  */
 export const MASK = '***';
 
-/** Shorter ones stay readable: they would be found in any text, and each `***` would say where. */
+/** Shorter secrets are not masked: they occur in ordinary text, and the position of each `***` would reveal them. */
 export const MASKED_CHARACTERS_MIN = 6;
 
 export class Mask {
   readonly #needles: readonly Buffer[];
-  /** By their first two bytes. */
+  /** The patterns, indexed by their first two bytes. */
   readonly #byStart = new Map<number, Buffer[]>();
-  /** Most runs have no secrets, and need none of its 64 KiB. */
+  /** A 64 KiB lookup table, left empty for the many runs without secrets. */
   readonly #isStart: Uint8Array;
   readonly #isFirst = new Uint8Array(256);
 
   constructor(secrets: readonly string[]) {
     const forms = secrets.filter(isLong).flatMap((secret) => [...formsOf(secret), ...linesOf(secret)]);
-    // The longest first: all of it is to be hidden.
+    // Longest first, so that the whole secret is masked.
     this.#needles = [...new Set(forms)]
       .map((form) => Buffer.from(form))
       .toSorted((left, right) => right.length - left.length);
@@ -30,7 +30,7 @@ export class Mask {
     }
   }
 
-  /** Undefined: there is nothing to hide. */
+  /** Returns undefined if there is nothing to mask. */
   stream(): MaskStream | undefined {
     return this.#needles.length === 0 ? undefined : new MaskStream(this);
   }
@@ -41,7 +41,7 @@ export class Mask {
     return Buffer.concat([stream.write(Buffer.from(text)), stream.end()]).toString();
   }
 
-  /** A text of JSON stays one: a number that is a secret becomes a string. */
+  /** Keeps the JSON valid: a number that contains a secret becomes a string. */
   json(text: string): string {
     if (this.#needles.length === 0) return text;
     return text.replace(JSON_SCALAR, (token) => {
@@ -52,8 +52,8 @@ export class Mask {
   }
 
   /**
-   * How many bytes from `at` on belong to a secret. `isCut`: the bytes end within what may be one, so it is not known yet; at the end
-   * of all that is written the beginning of a secret counts as one, unless it is short.
+   * Returns the length of the secret that starts at `at`, or 0. `isCut`: the bytes end inside a possible match, so more
+   * input is needed. At the end of the stream, a partial match is masked unless it is short.
    */
   lengthAt(bytes: Buffer, at: number, isEnd: boolean): { readonly length: number; readonly isCut: boolean } {
     const left = bytes.length - at;
@@ -73,11 +73,11 @@ export class Mask {
 
 const NOTHING = { length: 0, isCut: false };
 
-/** One stream of bytes, as it comes. It holds back what may be the beginning of a secret, and nothing else. */
+/** Masks a byte stream incrementally, buffering only bytes that could be the start of a secret. */
 export class MaskStream {
   readonly #mask: Mask;
   #held: Buffer = Buffer.alloc(0);
-  /** What comes before this place in the next bytes belongs to a secret that was hidden already. */
+  /** Offset in the next input up to which bytes belong to a secret that is already masked. */
   #hiddenTo = SHOWN;
 
   constructor(mask: Mask) {
@@ -88,7 +88,7 @@ export class MaskStream {
     return this.#pass(Buffer.concat([this.#held, bytes]), false);
   }
 
-  /** The rest. */
+  /** Flushes the buffered bytes. */
   end(): Uint8Array {
     return this.#pass(this.#held, true);
   }
@@ -101,26 +101,26 @@ export class MaskStream {
       const { length, isCut } = this.#mask.lengthAt(bytes, at, isEnd);
       if (isCut) break;
       if (length === 0) continue;
-      // Secrets that overlap, or follow one another, are hidden as one.
+      // Overlapping and adjacent secrets become one mask.
       if (at > hiddenTo) parts.push(bytes.subarray(Math.max(0, hiddenTo), at), Buffer.from(MASK));
       hiddenTo = Math.max(hiddenTo, at + length);
     }
     parts.push(bytes.subarray(Math.min(at, Math.max(0, hiddenTo)), at));
-    // A copy, so that the rest can go.
+    // Copy, so that the large buffer can be garbage-collected.
     this.#held = Buffer.from(bytes.subarray(at));
     this.#hiddenTo = Math.max(SHOWN, hiddenTo - at);
     return Buffer.concat(parts);
   }
 }
 
-/** In place of a place: the byte before was shown. */
+/** Sentinel offset: the previous byte was not masked. */
 const SHOWN = -1;
 
 function startAt(bytes: Uint8Array, at: number): number {
   return ((bytes[at] as number) << 8) | (bytes[at + 1] as number);
 }
 
-/** Of a value with several. */
+/** Returns the lines of a multi-line secret. */
 function linesOf(secret: string): readonly string[] {
   const lines = secret.split('\n').map((line) => line.trim());
   return lines.length === 1 ? [] : lines.filter(isLong);
@@ -130,7 +130,7 @@ function formsOf(secret: string): readonly string[] {
   const bytes = Buffer.from(secret);
   const base64 = bytes.toString('base64');
   const encoded = encodeURIComponent(secret);
-  // Programs differ in which signs they encode, and in the case of the digits.
+  // Encoders differ in which characters they escape, and in the case of hex digits.
   const strict = encoded.replace(/[!'()*]/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`);
   const inAddresses = [
     encoded,
@@ -142,7 +142,7 @@ function formsOf(secret: string): readonly string[] {
     ...[secret, JSON.stringify(secret).slice(1, -1)],
     ...inAddresses.flatMap((form) => [form, form.replace(/%../g, (code) => code.toLowerCase())]),
     ...[base64, bytes.toString('base64url')],
-    // As `base64` and `openssl` write them.
+    // Line-wrapped as by `base64` and `openssl`.
     ...[76, 64].flatMap((width) =>
       base64.length > width ? [base64.replace(new RegExp(`.{${width}}(?=.)`, 'g'), '$&\n')] : [],
     ),
@@ -153,7 +153,7 @@ function formsOf(secret: string): readonly string[] {
   ];
 }
 
-/** The digits that the value alone decides, if `before` bytes stand before it in its group of three. */
+/** Returns the base64 digits that depend only on the value, if it starts at offset `before` in a three-byte group. */
 function base64Inside(bytes: Buffer, before: number): string {
   const digits = Buffer.concat([Buffer.alloc(before), bytes]).toString('base64');
   return digits.slice(Math.ceil((before * 8) / 6), Math.floor(((before + bytes.length) * 8) / 6));

@@ -1,19 +1,19 @@
 import { percentDecoded } from './percent-text.ts';
 
-/** Where servers of NATS are and how to get in, as their clients write it in one text. */
+/** The addresses and credentials in a NATS URL. */
 export interface NatsUrl {
-  /** `host:port` of each. */
+  /** `host:port` of each server. */
   readonly servers: readonly string[];
   readonly user?: string;
   readonly password?: string;
   readonly token?: string;
-  /** Present: no connection without TLS. */
+  /** If present, TLS is required. */
   readonly tls?: Readonly<Record<string, never>>;
 }
 
 /**
- * `nats://[token@|user:pass@]host[:port]`, several with commas; `tls://` asks for TLS. Credentials: the first ones. Undefined for
- * anything else.
+ * Parses a comma-separated list of `nats://[token@|user:pass@]host[:port]`; `tls://` requires TLS. The first
+ * credentials apply to all servers. Returns undefined if the text is invalid.
  */
 export function parseNatsUrl(text: string): NatsUrl | undefined {
   const servers: string[] = [];

@@ -1,6 +1,6 @@
 /**
- * The known name that was most likely meant by one that nobody knows: `schedule` by `shedule`, `owner_email` by
- * `ownerEmail`. Undefined where none is near.
+ * Suggests the known name closest to an unknown one: `schedule` for `shedule`, `owner_email` for `ownerEmail`. Returns
+ * undefined if none is close.
  */
 export function nearestName(name: string, known: readonly string[]): string | undefined {
   if (name.length > LENGTH_MAX) return undefined;
@@ -17,27 +17,27 @@ export function nearestName(name: string, known: readonly string[]): string | un
   return nearest;
 }
 
-/** For messages: the name, and what was meant where that is known. `alias`: another word for it. */
+/** Returns the name, followed by "did you mean …?" if there is a suggestion. `alias` is the spelling to match on. */
 export function withNearestName(name: string, known: readonly string[], alias = name): string {
   const nearest = nearestName(alias, known);
   return nearest === undefined ? name : `${name} (did you mean ${nearest}?)`;
 }
 
-/** No name of ours is longer, and comparing takes the product of both lengths. */
+/** No known name is longer, and the comparison is O(n·m). */
 const LENGTH_MAX = 40;
 
-/** More would make a `comment` a `command`. */
+/** A higher limit would suggest `command` for `comment`. */
 function editsMax(length: number): number {
   if (length < 3) return 0;
   return length < 8 ? 1 : 2;
 }
 
-/** Names are written in several fashions. */
+/** Ignores case and separators. */
 export function plainOf(name: string): string {
   return name.toLowerCase().replace(/[-_ ]/g, '');
 }
 
-/** `cmd` for `command`: from its first letter to its last, without vowels. */
+/** Recognises abbreviations such as `cmd` for `command`: no vowels, and the same first and last letter. */
 function isShortFor(short: string, whole: string): boolean {
   if (!/^[^aeiou]{3,}$/.test(short) || short[0] !== whole[0] || short.at(-1) !== whole.at(-1)) return false;
   let at = 0;
@@ -45,7 +45,7 @@ function isShortFor(short: string, whole: string): boolean {
   return at === short.length;
 }
 
-/** Letters that are missing, too many, wrong, or swapped with their neighbour. */
+/** The edit distance, counting insertions, deletions, substitutions and adjacent transpositions. */
 function editsBetween(left: string, right: string): number {
   let beforeLast: readonly number[] = [];
   let last: readonly number[] = Array.from({ length: right.length + 1 }, (_unused, column) => column);

@@ -1,4 +1,4 @@
-/** `%40` and its like become characters. A `%` that begins none stays, so that people may write a password as it is. */
+/** Decodes escapes such as `%40`. Invalid escapes are kept, so that a password with a `%` usually needs no encoding. */
 export function percentDecoded(text: string): string {
   return text.replace(/(?:%[\da-f]{2})+/gi, (codes) => {
     try {

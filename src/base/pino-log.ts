@@ -1,4 +1,7 @@
-/** `Log` over pino: JSON lines, or readable ones on a terminal; written at once, so that a dying process loses none. */
+/**
+ * Implements `Log` with pino: JSON lines, or readable lines on a terminal. Writes are synchronous, so a crash loses
+ * none.
+ */
 import { isatty } from 'node:tty';
 import { type DestinationStream, destination, type Logger, pino } from 'pino';
 import type { Log, LogFields } from './telemetry.ts';
@@ -8,13 +11,13 @@ export type LogLevel = (typeof LOG_LEVELS)[number];
 
 export interface PinoLogOptions {
   readonly level: LogLevel;
-  /** Default: readable lines where stderr is a terminal. */
+  /** Default: true if stderr is a terminal. */
   readonly isReadable?: boolean;
   /** For tests; default: stderr. */
   readonly write?: (text: string) => void;
 }
 
-/** Of all logs of this thread, in place of the level that they were made with. */
+/** Overrides the level of every log on this thread. */
 export function setLogLevel(level: LogLevel): void {
   levelNow = level;
 }
@@ -24,7 +27,7 @@ let levelNow: LogLevel | null = null;
 export function createPinoLog(options: PinoLogOptions): Log {
   const { write } = options;
   const sink: DestinationStream = write === undefined ? openStderr() : { write };
-  // Of the descriptor: `process.stderr` of a worker thread is a pipe to the main one, and no terminal ever.
+  // Check the descriptor: in a worker thread, `process.stderr` is a pipe to the main thread and never a terminal.
   const isReadable = options.isReadable ?? isatty(STDERR);
   const stream = isReadable ? { write: (line: string) => sink.write(readableLine(line)) } : sink;
   const settings = {
@@ -38,8 +41,8 @@ export function createPinoLog(options: PinoLogOptions): Log {
 }
 
 /**
- * What cannot be written, since a disk is full or a terminal gone, is lost, and nothing else: pino would end the process.
- * A destination that failed keeps its text for ever, so the next line gets a new one.
+ * Drops lines that cannot be written (a full disk, a closed terminal), where pino would crash the process. A failed
+ * destination keeps its buffer forever, so it is replaced.
  */
 function openStderr(): DestinationStream {
   const open = () => {
@@ -77,7 +80,7 @@ function readableLine(json: string): string {
   try {
     line = JSON.parse(json) as Record<string, unknown>;
   } catch {
-    // Not a line of ours: better unreadable than lost.
+    // Pass through a line that is not JSON rather than lose it.
     return json;
   }
   const { time, level, msg, ...fields } = line;
@@ -87,7 +90,7 @@ function readableLine(json: string): string {
   return `${clock} ${String(level).toUpperCase().padEnd(5)} ${String(msg ?? '')}${tail}\n`;
 }
 
-/** Text with blanks is quoted, but lines of a stack stay lines. */
+/** Quotes strings with spaces, but leaves multi-line values such as stack traces unchanged. */
 function valueText(value: unknown): string {
   if (typeof value !== 'string') return JSON.stringify(value) ?? '';
   return value.includes('\n') ? value : /^[^\s"=]+$/.test(value) ? value : JSON.stringify(value);

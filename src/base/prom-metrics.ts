@@ -1,4 +1,4 @@
-/** `Metrics` over prom-client: one registry a thread, and the text of several threads put together. */
+/** Implements `Metrics` with prom-client: one registry per thread, merged for each scrape. */
 import assert from 'node:assert/strict';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { METRICS, OF_EACH_THREAD } from './metrics.ts';
@@ -6,11 +6,11 @@ import { readFamilies } from './prom-text.ts';
 import type { Labels, Metrics, SeriesSets } from './telemetry.ts';
 
 export interface PromMetrics extends Metrics, SeriesSets {
-  /** Prometheus text of this thread. */
+  /** Returns this thread's metrics in the Prometheus text format. */
   text(): Promise<string>;
 }
 
-/** With `process`, the figures of the whole process are shown too: for one thread of each process. */
+/** `process` adds process-wide metrics. Set it on one thread per process. */
 export function createPromMetrics(options: { readonly process?: boolean } = {}): PromMetrics {
   const registry = new Registry();
   if (options.process === true) addProcess(registry);
@@ -33,14 +33,14 @@ export function createPromMetrics(options: { readonly process?: boolean } = {}):
         for (const { labels, value } of samples) gauge(name).set(labels, value);
       }
     },
-    // The library lists its metrics at once and reads their values later: the rest of an actor's turn must not come between.
+    // prom-client lists metrics synchronously but reads their values later, so let the current actor turn finish first.
     text: () => Promise.resolve().then(() => registry.metrics()),
   };
 }
 
 /**
- * One text of several threads' texts. Each family stands once; if several threads have or may have it, its samples get the
- * label `thread`, unless they carry one already.
+ * Merges the metrics of several threads, listing each family once. The samples of a family that several threads have,
+ * or may have, get a `thread` label unless they already have one.
  */
 export function mergePromTexts(texts: ReadonlyMap<string, string>): string {
   const families = new Map<string, { readonly head: string; readonly parts: { thread: string; lines: string[] }[] }>();
@@ -64,7 +64,7 @@ export function mergePromTexts(texts: ReadonlyMap<string, string>): string {
 
 const NO_LABELS: Labels = {};
 
-/** Each metric at its first use. */
+/** Creates each metric on first use. */
 function madeOnce<Metric>(make: (name: string) => Metric): (name: string) => Metric {
   const known = new Map<string, Metric>();
   return (name) => {

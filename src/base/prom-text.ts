@@ -1,10 +1,10 @@
-/** The text format of Prometheus, as prom-client writes it: HELP, TYPE, samples, family after family. */
+/** Parses the Prometheus text format as prom-client writes it: HELP, TYPE and samples for each family. */
 import type { Labels, Sample } from './telemetry.ts';
 
 export interface Family {
   readonly name: string;
   readonly kind: string;
-  /** Both comment lines. */
+  /** The HELP and TYPE lines. */
   readonly head: string;
   readonly lines: string[];
 }
@@ -23,7 +23,7 @@ export function readFamilies(text: string): Family[] {
   return families;
 }
 
-/** A line such as `name{label="text"} 5`. */
+/** Parses a line such as `name{label="text"} 5`. */
 export function readSample(line: string): Sample & { readonly name: string } {
   const end = line.lastIndexOf(' ');
   const brace = line.indexOf('{');

@@ -1,7 +1,7 @@
 /**
- * Metrics as lines of StatsD or DogStatsD. Prometheus keeps sums, StatsD wants what has happened since: each reading is
- * compared with the one before. Of a histogram each bucket is one line, in the middle of its bounds, with a sample rate
- * that says how often.
+ * Converts Prometheus metrics to StatsD or DogStatsD lines. Prometheus counters are cumulative, so each reading is
+ * turned into a delta from the previous one. A histogram bucket becomes one timing at its midpoint, with a sample rate
+ * that encodes the count.
  *
  *   StatsD      carillon.s1.runs.failed:2|c
  *   DogStatsD   carillon.runs:2|c|#node:s1,outcome:failed,env:prod
@@ -12,15 +12,15 @@ import type { Labels } from './telemetry.ts';
 
 export interface LineFormat {
   readonly node: string;
-  /** Null: StatsD, which has none. */
+  /** DogStatsD tags; null for plain StatsD. */
   readonly tags: readonly string[] | null;
-  /** Adds lines by the names that Dkron gives them. */
+  /** Also emits lines under Dkron's metric names. */
   readonly hasDkronNames: boolean;
 }
 
 type Kind = 'c' | 'g' | 'ms';
 
-/** Without a node in the name, as Dkron counts. Its other figures are of parts that Carillon does not have. */
+/** As in Dkron, these names contain no node. Its other metrics have no equivalent in Carillon. */
 const DKRON_NAMES: readonly { readonly metric: string; readonly labels: Labels; readonly name: string }[] = [
   { metric: 'carillon_executions_total', labels: {}, name: 'grpc.execution_done' },
   { metric: 'carillon_request_seconds', labels: { operation: 'put' }, name: 'grpc.set_job' },
@@ -30,21 +30,21 @@ const DKRON_NAMES: readonly { readonly metric: string; readonly labels: Labels; 
 
 export class PushLines {
   readonly #format: LineFormat;
-  /** Series that are missing now may come back: a thread that was too busy to answer goes on counting. */
+  /** Previous values. Missing series are kept, since a thread that was too busy to answer keeps counting. */
   readonly #before = new Map<string, number>();
-  /** Lines that end the gauges of the last text, if the next one lacks them. */
+  /** Lines that reset gauges of the previous reading to 0, sent if those gauges disappear. */
   #ends: ReadonlySet<string> = new Set();
 
   constructor(format: LineFormat) {
     this.#format = format;
   }
 
-  /** What has changed since the last text, and all gauges. */
+  /** Returns lines for all gauges, and for the counters and histograms that changed since the previous reading. */
   next(text: string): string[] {
     const lines: string[] = [];
     const ends = new Set<string>();
     for (const family of readFamilies(text)) {
-      // Dkron shows these to Prometheus alone.
+      // Dkron exposes these only to Prometheus.
       if (family.name.startsWith('dkron_')) continue;
       if (family.kind === 'histogram') this.#readHistogram(family.name, family.lines, lines);
       else if (family.kind === 'gauge') for (const line of family.lines) this.#readGauge(line, lines, ends);
@@ -77,7 +77,7 @@ export class PushLines {
       const { name, labels, value } = readSample(line);
       if (name !== `${family}_bucket`) continue;
       const { le = '', ...own } = labels;
-      // A bucket counts what is in those before it, too.
+      // Buckets are cumulative.
       const rise = this.#riseOf(line.slice(0, line.lastIndexOf(' ')), value);
       const [count, upper] = [rise - below, le === '+Inf' ? lower : Number(le)];
       if (count > 0) this.#add(lines, family, own, 500 * (lower + upper), 'ms', count);
@@ -108,7 +108,7 @@ export class PushLines {
     const path = [...(tags === null ? [node] : []), short, ...(tags === null ? Object.values(labels) : [])];
     const place = ['carillon', ...path.filter((part) => part !== '').map(withoutMarks)].join('.');
     const line = `${place}:${decimal(value)}|${kind}${rateOf(count)}${this.#tagText({ node, ...labels })}`;
-    // StatsD reads a sign as a change of the last value.
+    // StatsD reads a signed value as a delta, so reset the gauge first.
     return kind === 'g' && value < 0 && tags === null ? `${place}:0|g\n${line}` : line;
   }
 
@@ -124,12 +124,12 @@ function rateOf(count: number): string {
   return count === 1 ? '' : `|@${decimal(1 / count)}`;
 }
 
-/** Without an exponent, which many servers do not read. */
+/** Avoids exponents, which many servers cannot parse. */
 function decimal(value: number): string {
   return Number.isInteger(value) ? value.toFixed(0) : value.toFixed(9).replace(/\.?0+$/, '');
 }
 
-/** One part of a name: a full stop would begin another one. */
+/** Sanitises one segment of a name. A dot would start a new segment. */
 function withoutMarks(text: string): string {
   return text.replace(/[^\p{L}\p{N}_-]/gu, '_');
 }

@@ -1,4 +1,4 @@
-/** A source of randomness: each call gives a number in [0, 1). Production passes `Math.random`, tests a seeded one. */
+/** Returns a number in [0, 1). Production uses `Math.random`, and tests use a seeded source. */
 export type Random = () => number;
 
 /** A seeded source (mulberry32): the same seed gives the same numbers on every machine. */
@@ -13,7 +13,7 @@ export function seededRandom(seed: number): Random {
   };
 }
 
-/** A whole number in [low, high], both included. */
+/** Returns an integer from `low` to `high`, inclusive. */
 export function randomInteger(random: Random, low: number, high: number): number {
   return low + Math.floor(random() * (high - low + 1));
 }

@@ -19,7 +19,7 @@ interface Window {
   omitted: number;
 }
 
-/** Logs made by `with` share one window, else each set of fields would have its own budget. */
+/** Child logs share the window, or each set of fields would have its own budget. */
 function limit(log: Log, window: Window): Log {
   return {
     debug: (message, fields) => log.debug(message, fields),

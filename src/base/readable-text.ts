@@ -1,9 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 
-/**
- * The text of an output for people. Its encoding is not known: bytes that are not UTF-8 are read as Windows-1252, which is Latin-1 with
- * some more characters.
- */
+/** Decodes job output of unknown encoding for display. Bytes that are not valid UTF-8 are read as Windows-1252. */
 export function readableText(bytes: Uint8Array): string {
   if (isUtf8(bytes)) return UTF_8.decode(bytes);
   const characters = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1');
@@ -13,12 +10,12 @@ export function readableText(bytes: Uint8Array): string {
 }
 
 const UTF_8 = new TextDecoder('utf-8', { ignoreBOM: true });
-/** From 0x80 on. The decoder of Node 20 takes Windows-1252 for Latin-1, which has control characters there. */
+/** The characters from 0x80. Node 20 decodes Windows-1252 as Latin-1, which has control characters there. */
 const WINDOWS_1252 = '€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’“”•–—˜™š›œ\x9džŸ';
-/** Characters of UTF-8 by their bytes, and single bytes that belong to none. */
+/** Matches runs of multi-byte UTF-8 sequences, or one stray byte. */
 const BEYOND_ASCII = /(?:[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3})+|[\x80-\xff]/g;
 
-/** 0xff stands for a byte that was not kept, see `NOT_UTF8`, and hardly any text has it. */
+/** 0xff is the placeholder for a discarded byte (see `NOT_UTF8`), and is rare in real text. */
 function readByte(byte: string): string {
   return byte === '\xff' ? '\ufffd' : (WINDOWS_1252[byte.charCodeAt(0) - 0x80] ?? byte);
 }

@@ -1,4 +1,4 @@
-/** Whether two values are the same JSON. The order of keys makes no difference; a key without a value is no key. */
+/** Deep equality of JSON values. Key order and keys with undefined values are ignored. */
 export function isSameJson(left: unknown, right: unknown): boolean {
   if (left === right) return true;
   if (typeof left !== 'object' || typeof right !== 'object' || left === null || right === null) return false;

@@ -1,4 +1,4 @@
-/** Puts a key behind all others, so that the oldest come first. Beyond `countMax` the oldest is forgotten. */
+/** Uses a map as an LRU cache: moves the key to the end, and evicts the oldest entry beyond `countMax`. */
 export function setLast<Key, Value>(map: Map<Key, Value>, key: Key, value: Value, countMax: number): void {
   map.delete(key);
   map.set(key, value);

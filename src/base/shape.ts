@@ -1,9 +1,9 @@
 /**
- * Shapes of JSON, each written down once with a meaning for each field. From a shape come the type of a value, its schema
- * (JSON Schema 2020-12, as OpenAPI 3.1 has it) and its table in the manual.
+ * A small schema builder. One definition of a JSON shape yields its TypeScript type, its JSON Schema (2020-12, as in
+ * OpenAPI 3.1) and its table in the manual.
  */
 export interface Schema {
-  /** Of a shape that is used in several places: documents refer to it by this name. */
+  /** The name by which documents refer to a shared shape. */
   readonly title?: string;
   readonly description?: string;
   readonly type?: string;
@@ -24,9 +24,8 @@ declare const VALUE: unique symbol;
 
 export interface Shape<Value = unknown> {
   readonly schema: Schema;
-  /** The field may be missing. */
   readonly isOptional?: true;
-  /** For the compiler alone: no shape holds a value. */
+  /** A phantom property that only carries the type. */
   readonly [VALUE]?: Value;
 }
 
@@ -49,7 +48,7 @@ export function listOf<Value>({ schema }: Shape<Value>, description?: string): S
   return shape({ type: 'array', items: schema }, description);
 }
 
-/** An object whose keys are the user's. */
+/** An object with arbitrary keys. */
 export function mapOf<Value>({ schema }: Shape<Value>, description?: string): Shape<Readonly<Record<string, Value>>> {
   return shape({ type: 'object', additionalProperties: schema }, description);
 }
@@ -63,7 +62,7 @@ export function optional<Value>({ schema }: Shape<Value>): Shape<Value> & { read
   return { schema, isOptional: true };
 }
 
-/** The same shape with another meaning, for the place where it stands. */
+/** Returns the same shape with a different description. */
 export function as<Value>({ schema }: Shape<Value>, description: string): Shape<Value> {
   return shape(schema, description);
 }
@@ -79,7 +78,7 @@ type ObjectOf<Parts> = Flat<
   }
 >;
 
-/** `title`: for a shape that stands in several places. Later builds may add fields. */
+/** Give a `title` to shapes that are shared. The schema allows extra fields, since later versions may add some. */
 export function object<Parts extends Fields>(parts: Parts, title?: string): Shape<ObjectOf<Parts>> {
   const entries = Object.entries(parts);
   return {
@@ -92,7 +91,6 @@ export function object<Parts extends Fields>(parts: Parts, title?: string): Shap
   };
 }
 
-/** A shape with more fields. */
 export function extend<Value, Parts extends Fields>(
   { schema }: Shape<Value>,
   parts: Parts,

@@ -1,17 +1,20 @@
-/** No time service sets a clock on by so much without need. */
+/** Larger than any routine clock correction. */
 const SLEPT_MS = 1_000;
 
 /**
- * Notices that the machine has slept: its monotonic clock stands still meanwhile, and those of others do not. So where the wall
- * clock has gained on it, nothing that was measured from before can be relied on. The wall clock may only have been set:
- * whoever asks must do with a false alarm.
+ * Detects that the machine was suspended. Its monotonic clock stops meanwhile, so durations measured across a suspend
+ * are too short. The sign is a wall clock that jumps ahead of the monotonic one. Setting the clock looks the same, so
+ * callers must tolerate false positives.
  */
 export class SleepWatch {
-  /** Wall clock less the monotonic one, as last seen. */
+  /** Wall clock minus monotonic clock at the last check. */
   #offsetMs = Number.POSITIVE_INFINITY;
   #awakeSinceMs = Number.NEGATIVE_INFINITY;
 
-  /** Monotonic: after that it has surely not slept. To be asked now and then, so that small corrections do not add up. */
+  /**
+   * Returns the monotonic time since which there was no suspend. Call regularly, so that small corrections do not add
+   * up.
+   */
   awakeSinceMs(clock: { readonly now: () => number; readonly monotonic: () => number }): number {
     const nowMs = clock.monotonic();
     const offsetMs = clock.now() - nowMs;

@@ -1,12 +1,12 @@
 import type { Log } from './telemetry.ts';
 import type { Clock } from './time.ts';
 
-/** A start that takes longer is worth a word. */
+/** The interval between warnings. */
 export const SLOW_MS = 10_000;
 
 /**
- * For the start of a node: on a busy machine it is slow, and not over. So nothing gives up there by the clock, but people are told again
- * and again what the node waits for. `what`: such as `its log and state`.
+ * Awaits a start-up step and logs a warning periodically while it takes long. There is no timeout, since a busy machine
+ * is slow but still makes progress. `what` is a phrase such as `its log and state`.
  */
 export async function tellingSlow<Value>(
   { clock, log }: { readonly clock: Clock; readonly log: Pick<Log, 'warn'> },

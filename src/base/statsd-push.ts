@@ -1,6 +1,6 @@
 /**
- * Sends metrics to servers of StatsD and DogStatsD by UDP, gathered into packets. Nothing waits for them: a name that cannot be
- * resolved, a server that is away and a crowd of metrics cost packets, which are counted.
+ * Pushes metrics to StatsD and DogStatsD servers in batched UDP packets. It never blocks the node: on a DNS failure, a
+ * send error or too many metrics, packets are dropped and counted.
  */
 import { createSocket, type Socket } from 'node:dgram';
 import { lookup } from 'node:dns';
@@ -17,7 +17,7 @@ export interface StatsdTarget {
 
 export interface PushOptions {
   readonly targets: readonly StatsdTarget[];
-  /** The metrics as Prometheus text. */
+  /** Returns the metrics in the Prometheus text format. */
   readonly read: () => Promise<string>;
   readonly metrics: Pick<Metrics, 'count'>;
   readonly log: Pick<Log, 'warn'>;
@@ -27,17 +27,17 @@ export interface PushOptions {
 
 export type Resolve = (host: string, done: (error: Error | null, address: string, family: number) => void) => void;
 
-/** What every Ethernet carries in one piece, with room for the headers of IPv6 and of a tunnel. */
+/** Fits the Ethernet MTU, with room for IPv6 and tunnel headers. */
 export const PACKET_BYTES_MAX = 1_400;
-/** Of one reading. */
+/** The limit per push. */
 const PACKETS_MAX = 2_000;
 const PACKETS_PER_TURN = 50;
 const TURN_MS = 10;
 const PAUSE_MS = 10_000;
-/** After it the name is resolved again, beside the work: the server may have moved. */
+/** After this long the host is resolved again in the background, since its address may change. */
 const RESOLVED_MS = 60_000;
 
-/** Gives what sends the rest and ends it. */
+/** Returns a function that pushes one last time and stops. */
 export function pushMetrics(options: PushOptions): () => Promise<void> {
   const { read, metrics, pauseMs = PAUSE_MS } = options;
   const servers = options.targets.map((target) => new Server(target, options));
@@ -50,7 +50,7 @@ export function pushMetrics(options: PushOptions): () => Promise<void> {
       const text = await read();
       for (const server of servers) await server.send(text);
     } catch {
-      // Metrics that cannot be read now are in the next reading.
+      // The next push includes these metrics.
     } finally {
       isBusy = false;
     }
@@ -62,13 +62,13 @@ export function pushMetrics(options: PushOptions): () => Promise<void> {
     clearInterval(timer);
     await pushing;
     await push();
-    // The next leader shows the status of jobs: here nothing would take back a failed one.
+    // Reset the job status gauges. The next leader reports them, and nothing would clear a failure reported from here.
     for (const server of servers) await server.send('');
     for (const server of servers) server.close();
   };
 }
 
-/** Lines that fit together, and undefined for each that fits into no packet. */
+/** Packs lines into packets. A line that is too long for any packet yields undefined. */
 export function packetsOf(lines: readonly string[]): (string | undefined)[] {
   const packets: (string | undefined)[] = [];
   let packet = '';
@@ -133,7 +133,7 @@ class Server {
     });
   }
 
-  /** One question at a time, since each holds a thread that the disk needs too. */
+  /** One lookup at a time, since each occupies a thread that file I/O needs too. */
   #resolve(): void {
     if (this.#isAsking || performance.now() - this.#askedMs < RESOLVED_MS) return;
     this.#isAsking = true;
@@ -158,7 +158,7 @@ class Server {
     this.#socket?.close();
     this.#family = family;
     this.#socket = createSocket(family === 6 ? 'udp6' : 'udp4').unref();
-    // Each packet has its own answer; a socket without a listener would end the process.
+    // Each send reports its own error, but an error event without a listener would crash the process.
     this.#socket.on('error', () => {});
   }
 }

@@ -3,15 +3,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Metrics } from './telemetry.ts';
 import type { Clock, Timer } from './time.ts';
 
-/** The longest delay that `setTimeout` takes; a longer one would run at once. */
+/** The longest delay that `setTimeout` supports. A longer one would fire immediately. */
 const CHUNK_MS_MAX = 2 ** 31 - 1;
 
-/** The loose timers of this thread, whichever clock they are of. */
+/** This thread's loose timers, across all clocks. They may fire early, to share a wake-up. */
 const loose = new Set<SystemTimer>();
-/** Monotonic: none of them may come before. */
+/** The earliest time (monotonic) at which any loose timer may fire. */
 let earliestMs = Number.POSITIVE_INFINITY;
 
-/** To be called where this thread is awake anyway: loose timers that may come by now come at once. */
+/** Fires the loose timers that may run by now. Call it when the thread is awake anyway. */
 export function runLooseTimers(): void {
   const nowMs = performance.now();
   if (nowMs < earliestMs) return;
@@ -25,7 +25,7 @@ export function runLooseTimers(): void {
 }
 
 /**
- * The machine's clock. Unless it is loose, a call never comes early, not even by a fraction of a millisecond: leases rest on it.
+ * The real clock. Leases rely on a timer never firing early, even by a fraction of a millisecond, unless it is loose.
  */
 export class SystemClock implements Clock {
   readonly #isUnref: boolean;
@@ -55,7 +55,7 @@ export class SystemClock implements Clock {
 }
 
 class SystemTimer implements Timer {
-  /** A loose one may come sooner than it is due. */
+  /** Earlier than the due time for a loose timer. */
   earliestMs: number;
   readonly #dueMs: number;
   readonly #isUnref: boolean;
@@ -76,7 +76,7 @@ class SystemTimer implements Timer {
     clearTimeout(this.#timeout);
   }
 
-  /** Unless it has run, or was cancelled by a timer that ran just before. */
+  /** Does nothing if the timer has run, or was just cancelled by another timer. */
   run(): void {
     const run = this.#run;
     this.cancel();
@@ -89,7 +89,7 @@ class SystemTimer implements Timer {
     return timeout;
   }
 
-  /** The due time is fixed at the start, so the pieces of a long delay do not add up their errors. */
+  /** Re-arms against a fixed due time, so that the chunks of a long delay do not accumulate error. */
   #fire(): void {
     const leftMs = this.#dueMs - performance.now();
     if (leftMs > 0) {
@@ -102,7 +102,7 @@ class SystemTimer implements Timer {
   }
 }
 
-/** Lets the event loop of this thread serve what waits before a long walk goes on. */
+/** Yields to the event loop during a long scan. */
 export function pause(): Promise<void> {
   return new Promise((resolve) => {
     setImmediate(resolve);
@@ -113,22 +113,22 @@ export function pauseFor(milliseconds: number): Promise<void> {
   return sleep(milliseconds);
 }
 
-/** So that two who read, such as Prometheus and StatsD, both see a delay. */
+/** How long a delay stays visible, so that several readers (Prometheus and StatsD) all see it. */
 const SHOWN_MS = 30_000;
 let longestMs = 0;
-/** Of the time before the present half minute. */
+/** The longest delay in the previous window. */
 let earlierMs = 0;
 let sinceMs = 0;
 
 /**
- * A timer of this thread ran so much later than it was due: something kept the event loop busy. Node's own histogram would
- * tell the same by a timer every few milliseconds, which costs an idle node more than all its other work.
+ * Measures event loop delay from the lateness of existing timers. Node's own histogram needs a timer every few
+ * milliseconds, which would cost an idle node more than all its other work.
  */
 function noteLoopDelay(lateMs: number): void {
   longestMs = Math.max(longestMs, lateMs);
 }
 
-/** Reports the longest delay of this thread in the last half minute at least, or since the last report if that is longer ago. */
+/** Reports this thread's longest delay over at least the last 30 s, or since the last report if that is longer ago. */
 export function reportLoopDelay(metrics: Metrics, thread: string): void {
   const nowMs = performance.now();
   if (nowMs - sinceMs >= SHOWN_MS) {

@@ -1,14 +1,14 @@
 /**
- * What native add-ons have under way for this thread. LevelDB is shared between threads, and belongs to the one that
- * opened it first: when that one ends, what another one still reads with is gone, and the process ends by SIGSEGV
- * instead of with its exit code. So whoever ends a thread or the process waits first until nothing is under way, and
- * nothing new begins meanwhile; for a bounded time, since a disk may hang.
+ * Tracks this thread's pending calls to native add-ons. LevelDB is shared between threads but owned by the first to
+ * open it. If that thread exits while another is reading, the process dies with SIGSEGV instead of its exit code. So
+ * before a thread or the process exits, it waits for pending calls and starts no new ones. The wait is bounded, since a
+ * disk may hang.
  */
 
 const underWay = new Set<Promise<unknown>>();
 let isEnding = false;
 
-/** False once the process is about to end. */
+/** Returns false once the process is about to exit. */
 export function mayBeginNativeWork(): boolean {
   return !isEnding;
 }
@@ -22,7 +22,7 @@ export function trackNativeWork<Result>(work: Promise<Result>): Promise<Result> 
   return work;
 }
 
-/** Resolves when nothing is under way in this thread, or after a second. */
+/** Resolves when this thread has no pending native calls, or after one second. */
 export async function untilNoNativeWork(): Promise<void> {
   const endMs = performance.now() + NATIVE_WORK_MS;
   while (underWay.size > 0 && performance.now() < endMs) {
@@ -35,7 +35,7 @@ export async function untilNoNativeWork(): Promise<void> {
   }
 }
 
-/** Ends the process with `code`. */
+/** Exits the process once pending native calls have finished. */
 export function endWithCode(code: number): void {
   isEnding = true;
   void untilNoNativeWork().then(() => process.exit(code));

@@ -1,42 +1,41 @@
-/** What our connections to others need to reach the servers that curl and Go reach. */
+/** Timeouts and trusted CAs for outgoing connections, chosen to reach the same servers as curl and Go do. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf } from './errors.ts';
 
 /**
- * How long one address of a host has to connect before the next one is tried. Node's own 250 ms are too few for a server on
- * another continent. A first packet that is lost is sent again after 1 s, and then after 3 s.
+ * How long to try one address of a host before the next. Node's default of 250 ms is too short for another continent,
+ * and a lost SYN is retransmitted after 1 s and 3 s.
  */
 export const ADDRESS_MS = 4_000;
 
 /**
- * How long a connection is silent before the system asks whether the other end is still there, as for Go's client. Gateways
- * forget one on which nothing is said for minutes, while its server still works on the answer.
+ * Idle time before a TCP keep-alive probe, as in Go. Gateways drop connections that are idle for minutes, even if the
+ * server is still working on the response.
  */
 export const PROBE_MS = 15_000;
 
 export interface Authorities {
-  /** Changes with the files. */
+  /** Changes whenever the files change. */
   readonly stamp: string;
-  /** In PEM, each once. */
+  /** PEM certificates, without duplicates. */
   readonly certificates: string[];
 }
 
 let newest: Authorities = { stamp: '', certificates: [] };
 
 /**
- * The authorities whose certificates a TLS client accepts: those that Node brings, and those of this machine, among which
- * companies put their own. `SSL_CERT_FILE` and `SSL_CERT_DIR` name others than the usual ones, as for curl and Go. What has
- * changed since the last call is read again.
+ * Returns the CAs that TLS clients trust: Node's bundled ones and the system's, which may include a company's own.
+ * `SSL_CERT_FILE` and `SSL_CERT_DIR` set the system locations, as for curl and Go. Changed files are reread.
  */
 export function trustedAuthorities(): Authorities {
   const paths = trustedPaths();
   const stamp = paths.map((path) => `${path} ${fileStamp(path)}`).join('\n');
   if (newest.certificates.length > 0 && newest.stamp === stamp) return newest;
-  // Most commands need no TLS, and do not load its code.
+  // Load TLS lazily, since most commands do not need it.
   const { rootCertificates } = process.getBuiltinModule('node:tls');
   const texts = [...rootCertificates, ...paths.flatMap(textsIn)];
-  // Most stand in both lists, with lines of different length.
+  // Normalise before deduplicating: most certificates are in both lists, with different line lengths.
   const bodies = texts.flatMap((text) =>
     [...text.matchAll(CERTIFICATE)].map(([, body = '']) => body.replace(/\s+/g, '')),
   );
@@ -47,13 +46,15 @@ export function trustedAuthorities(): Authorities {
   return newest;
 }
 
-/** Another text after each change of a file, or of which files a folder has; '' where there is none. */
+/**
+ * Returns a string that changes whenever the file, or a directory's listing, changes; '' if the path does not exist.
+ */
 export function fileStamp(path: string): string {
   const stat = statSync(path, { throwIfNoEntry: false });
   return stat === undefined ? '' : `${stat.ino} ${stat.size} ${stat.mtimeMs}`;
 }
 
-/** The one file that holds the certificates of this machine; '' where there is none. */
+/** Returns the path of the system's CA bundle, or '' if there is none. */
 export function trustedFile({ SSL_CERT_FILE }: NodeJS.ProcessEnv): string {
   return SSL_CERT_FILE || (BUNDLES.find((path) => fileStamp(path) !== '') ?? '');
 }
@@ -63,7 +64,9 @@ function trustedPaths(): readonly string[] {
   return [trustedFile(process.env), extra ?? '', ...(folders ?? '').split(':')].filter((path) => path !== '');
 }
 
-/** What cannot be read costs only the servers that need it, whose own failures do not tell why. */
+/**
+ * An unreadable path is not fatal, but it is reported here, since the resulting TLS errors would not reveal the cause.
+ */
 function textsIn(path: string): readonly string[] {
   try {
     if (!statSync(path).isDirectory()) return [readFileSync(path, 'latin1')];
@@ -75,7 +78,7 @@ function textsIn(path: string): readonly string[] {
   }
 }
 
-/** Of Debian and Alpine, Fedora, openSUSE, FreeBSD and macOS. */
+/** The CA bundles of Debian and Alpine, Fedora, openSUSE, and FreeBSD and macOS. */
 const BUNDLES: readonly string[] = [
   '/etc/ssl/certs/ca-certificates.crt',
   '/etc/pki/tls/certs/ca-bundle.crt',

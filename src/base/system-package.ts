@@ -1,9 +1,9 @@
-/** Where Carillon's own files lie: in a clone, below `node_modules`, or unpacked from a package file, whose program is bundled. */
+/** Locates Carillon's own files, whether it runs from a clone, from `node_modules` or as a bundle. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** A file of the package, by its path from the folder that has `package.json`. */
+/** Resolves a path relative to the directory that contains `package.json`. */
 export function packageFile(path: string): string {
   let folder = dirname(fileURLToPath(import.meta.url));
   while (folder !== '/' && !existsSync(join(folder, 'package.json'))) folder = dirname(folder);

@@ -1,38 +1,40 @@
-/** Fields of a log line. `job`, `run`, `execution`, `node` and `term` keep these names everywhere. */
+/**
+ * The logging and metrics ports. The log fields `job`, `run`, `execution`, `node` and `term` have these names
+ * everywhere.
+ */
 export type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>;
 
-/** Where log lines go. Production: `pino-log.ts`, JSON lines on stderr. */
+/** In production, `pino-log.ts` implements this with JSON lines on stderr. */
 export interface Log {
   debug(message: string, fields?: LogFields): void;
   info(message: string, fields?: LogFields): void;
   warn(message: string, fields?: LogFields): void;
   error(message: string, fields?: LogFields): void;
-  /** A log whose lines carry these fields as well. */
+  /** Returns a child log that adds these fields to every line. */
   with(fields: LogFields): Log;
 }
 
 export type Labels = Readonly<Record<string, string>>;
 
 /**
- * Where measurements go. Names and labels are those of `METRICS` in `metrics.ts`; unknown names throw, so that a
- * typing mistake shows in the first test. Production: `prom-metrics.ts`, one registry a thread.
+ * Records metrics. Names and labels come from `METRICS` in `metrics.ts`; an unknown name throws, so that tests catch
+ * typos. In production, `prom-metrics.ts` implements this.
  */
 export interface Metrics {
   count(name: string, labels?: Labels, by?: number): void;
   gauge(name: string, value: number, labels?: Labels): void;
-  /** `value` in seconds where the name ends in `_seconds`. */
+  /** `value` is in seconds if the name ends in `_seconds`. */
   observe(name: string, value: number, labels?: Labels): void;
 }
 
-/** A value with its labels. */
 export interface Sample {
   readonly labels: Labels;
   readonly value: number;
 }
 
-/** For metrics whose series come and go, as nodes and jobs do. */
+/** For metrics whose series come and go, such as those per node or job. */
 export interface SeriesSets {
-  /** Shows these series of the metric and no others. */
+  /** Replaces all series of the metric. */
   replace(name: string, samples: readonly Sample[]): void;
 }
 

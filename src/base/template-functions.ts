@@ -1,6 +1,6 @@
-/** The functions of a template, by their names in Go; `json` is ours. */
+/** Template functions, named as in Go's `text/template`. `json` is an addition. */
 
-/** `isFit`: it was escaped for its place, and is not escaped again. */
+/** `isFit` means that the text is already escaped and must not be escaped again. */
 export type TemplateFunction = (values: readonly string[]) => { readonly text: string; readonly isFit: boolean };
 
 export const FUNCTIONS: Readonly<Record<string, TemplateFunction>> = {
@@ -25,12 +25,12 @@ export const FUNCTIONS: Readonly<Record<string, TemplateFunction>> = {
   },
 };
 
-/** Between the quotes of a JSON string. */
+/** Escapes a value for use inside a JSON string. */
 export function insideJson(value: string): string {
   return JSON.stringify(value).slice(1, -1);
 }
 
-/** Dkron's `Success` is a text, for which Go takes "false" as true: nobody means that. */
+/** Unlike Go, treats "false" as false. Dkron's `Success` is a string, so that is what template authors intend. */
 export function isTrue(text: string): boolean {
   return text !== '' && text !== 'false';
 }

@@ -1,6 +1,6 @@
 /**
- * Templates as Dkron's users have them, in the part of Go's language that messages need: `{{.JobName}}`, `{{if eq .Success "true"}} …
- * {{else}} … {{end}}` and a few functions. Mistakes are told when the template is read, and not when a job has failed.
+ * The subset of Go templates that Dkron users need for notifications: `{{.JobName}}`, `{{if eq .Success "true"}} …
+ * {{else}} … {{end}}` and a few functions. Errors are reported when the template is parsed, not when a job fails.
  */
 import { CodedError } from './errors.ts';
 import { withNearestName } from './nearest-name.ts';
@@ -11,7 +11,7 @@ export type Values = Readonly<Record<string, string>>;
 type Encode = (value: string) => string;
 
 export interface Template {
-  /** `encode` makes a value fit for where it stands. */
+  /** `encode` escapes each value for the output format. */
   readonly render: (values: Values, encode?: Encode) => string;
 }
 
@@ -28,14 +28,14 @@ type Part =
 const CHARACTERS_MAX = 65_536;
 const DEPTH_MAX = 20;
 
-/** `names`: the variables that there are. Throws `invalid`. */
+/** `names` lists the available variables. Throws `invalid`. */
 export function parseTemplate(text: string, names: readonly string[]): Template {
   if (text.length > CHARACTERS_MAX) throw wrong(`more than ${CHARACTERS_MAX} characters`);
   const parts = new Parser(tokensOf(text), names).parts(0);
   return { render: (values, encode = (value) => value) => render(parts, values, encode) };
 }
 
-/** A text, or the words of an action. */
+/** Literal text, or the words of an action. */
 type Token = string | readonly string[];
 
 function tokensOf(text: string): readonly Token[] {
@@ -46,7 +46,7 @@ function tokensOf(text: string): readonly Token[] {
     if (end < 0) throw wrong('{{ without }}');
     let action = other.slice(0, end);
     let behind = other.slice(end + 2);
-    // A hyphen takes the blanks on its side away.
+    // A hyphen trims the whitespace on its side.
     if (/^-\s/.test(action)) tokens.push(String(tokens.pop()).trimEnd());
     if (/\s-$/.test(action)) behind = behind.trimStart();
     action = action.replace(/^-(?=\s)/, '').replace(/(?<=\s)-$/, '');
@@ -66,7 +66,7 @@ class Parser {
     this.#names = names;
   }
 
-  /** Up to the `else` or `end` that belongs to the branch around them. */
+  /** Parses up to the `else` or `end` of the enclosing branch. */
   parts(depth: number): readonly Part[] {
     if (depth > DEPTH_MAX) throw wrong(`more than ${DEPTH_MAX} levels of if`);
     const parts: Part[] = [];
@@ -88,7 +88,7 @@ class Parser {
     return parts;
   }
 
-  /** Stands at its `end` afterwards. */
+  /** Leaves the position at the branch's `end`. */
   #branch(words: readonly string[], depth: number): Part {
     this.#checked(words);
     this.#place += 1;
@@ -138,7 +138,7 @@ function render(parts: readonly Part[], values: Values, encode: Encode): string 
   return texts.join('');
 }
 
-/** `isFit`: a function has escaped it already. */
+/** `isFit` means that a function has already escaped the text. */
 function evaluate(words: readonly string[], values: Values): { readonly text: string; readonly isFit: boolean } {
   let result = { text: '', isFit: false };
   for (let from = 0; from < words.length; ) {
@@ -147,7 +147,7 @@ function evaluate(words: readonly string[], values: Values): { readonly text: st
     const [first = '', ...rest] = words.slice(from, until);
     const own = rest.map((word) => wordValue(word, values));
     const call = Object.hasOwn(FUNCTIONS, first) ? FUNCTIONS[first] : undefined;
-    // What stands before the bar is the last value of the function behind it.
+    // In a pipeline, the previous result is the function's last argument.
     result = call?.(from === 0 ? own : [...own, result.text]) ?? { text: wordValue(first, values), isFit: false };
     from = until + 1;
   }

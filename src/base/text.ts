@@ -1,10 +1,10 @@
-/** Text and JSON as people save them: one reader for the command line, settings, secrets and the bodies of requests. */
+/** Decodes text and JSON from users, with helpful errors. Shared by the CLI, settings, secrets and request bodies. */
 import { CodedError, messageOf } from './errors.ts';
 import { describeForeign, describePacked } from './foreign-text.ts';
 
 /**
- * UTF-8 or UTF-16, with a byte-order mark or without. Another encoding is refused as `invalid`, with line and column: text
- * that was decoded by a guess would be stored garbled. `what` begins the message, as in `the body`.
+ * Decodes UTF-8 or UTF-16, with or without a byte-order mark. Other encodings throw `invalid` with the line and column,
+ * because a wrong guess would store garbled text. `what` is the subject of the error message, such as `the body`.
  */
 export function decodeText(bytes: Uint8Array, what: string): string {
   const packed = describePacked(bytes);
@@ -18,7 +18,10 @@ export function decodeText(bytes: Uint8Array, what: string): string {
   }
 }
 
-/** Throws `invalid`, with line and column where the engine tells them. `before`: what stands above `text` in its file. */
+/**
+ * Throws `invalid`, with the line and column if V8 provides them. `before` is the text that precedes `text` in its
+ * file.
+ */
 export function parseJsonText(text: string, what: string, before = ''): unknown {
   if (text.trim() === '') throw new CodedError('invalid', `${what} is empty: write a JSON object`);
   try {
@@ -34,7 +37,7 @@ export function parseJsonText(text: string, what: string, before = ''): unknown 
   }
 }
 
-/** What JavaScript has and JSON has not. */
+/** Returns a hint for JavaScript syntax that JSON does not allow. */
 function slipAt(text: string, position: number): string {
   const next = text[position] ?? '';
   if (/[}\]]/.test(next) && text.slice(0, position).trimEnd().endsWith(',')) return '; remove the comma before it';
@@ -56,10 +59,10 @@ export interface ParsedText {
   readonly text: string;
 }
 
-/** The objects and lists of a text that may hold several, one after another, as `cat *.json` and `jq '.[]'` write them. */
+/** Parses one or more concatenated objects or arrays, as `cat *.json` and `jq '.[]'` write them. */
 export function parseJsonTexts(text: string, what: string): readonly ParsedText[] {
   const ends = endsOfValues(text);
-  // Each of the files may begin with a byte-order mark, which counts as a blank here.
+  // `trimStart` also removes the byte-order mark that each file may have.
   const texts = ends.map((end, place) => text.slice(ends[place - 1] ?? 0, end).trimStart());
   if (texts.length < 2 || !texts.every((own) => /^[{[]/.test(own))) return [{ value: parseJsonText(text, what), text }];
   return texts.map((own, place) => {
@@ -68,7 +71,9 @@ export function parseJsonTexts(text: string, what: string): readonly ParsedText[
   });
 }
 
-/** All that we read begins with an ASCII character, so a zero beside it shows UTF-16 that has no mark. */
+/**
+ * Input always starts with an ASCII character, so a zero byte next to it indicates UTF-16 without a byte-order mark.
+ */
 function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';
   if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return 'utf-16be';
@@ -76,20 +81,20 @@ function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16
 }
 
 function wrongByte(bytes: Uint8Array): string {
-  // Bytes that cannot be decoded come back as others.
+  // Invalid bytes do not survive a round trip.
   const again = Buffer.from(new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes));
   const index = bytes.findIndex((byte, place) => byte !== again[place]);
   const place = placeBehind(new TextDecoder().decode(bytes.subarray(0, index)));
   return `${place} has the byte ${bytes[index]?.toString(16)}, as in Windows-1252`;
 }
 
-/** As editors count. */
+/** Returns the 1-based line and column that follow `text`. */
 function placeBehind(text: string): string {
   const lines = text.split('\n');
   return `line ${lines.length}, column ${(lines.at(-1) ?? '').length + 1}`;
 }
 
-/** Where each outermost object or list ends; what follows the last one counts as one more. */
+/** Returns the end offset of each top-level object or array. Trailing text counts as one more value. */
 export function endsOfValues(text: string): readonly number[] {
   const ends: number[] = [];
   let depth = 0;
@@ -104,7 +109,7 @@ export function endsOfValues(text: string): readonly number[] {
   return ends;
 }
 
-/** Takes the message of V8 apart, which names a position, or shows ten characters before the fault and ten behind. */
+/** Parses V8's error message, which has either a position or ten characters of context on each side. */
 function faultOf(message: string, text: string): { readonly reason: string; readonly position?: number } {
   const placed = /^(.*?) (in|after) JSON at position ([0-9]+)/s.exec(message);
   if (placed !== null) {
@@ -118,14 +123,14 @@ function faultOf(message: string, text: string): { readonly reason: string; read
   return shown.length < text.length ? { reason, position: shown.length - 10 } : { reason: message };
 }
 
-/** At the beginning: what is left of a character that was cut. */
+/** Counts the leading bytes that are the rest of a truncated UTF-8 character. */
 export function continuationBytes(bytes: Uint8Array): number {
   let count = 0;
   while (count < 3 && count < bytes.length && isContinuation(bytes[count])) count += 1;
   return count;
 }
 
-/** At the end: what there is of a character that is not whole yet. */
+/** Counts the trailing bytes that form an incomplete UTF-8 character. */
 export function unfinishedBytes(bytes: Uint8Array): number {
   for (let back = 1; back <= Math.min(3, bytes.length); back += 1) {
     const byte = bytes[bytes.length - back] ?? 0;
@@ -140,10 +145,10 @@ function isContinuation(byte: number | undefined): boolean {
   return ((byte ?? 0) & 0xc0) === 0x80;
 }
 
-/** Levels that JSON may have here, whether a client sends it or a function returns it: whoever reads it walks down into it. */
+/** The nesting limit for JSON from clients and functions, since the code that reads it is recursive. */
 export const JSON_DEPTH_MAX = 32;
 
-/** How many levels of lists and objects a JSON text has, found without recursion. Of other text it means nothing. */
+/** Returns the nesting depth, without recursion. The result is meaningless for invalid JSON. */
 export function depthOfJson(text: string): number {
   let depth = 0;
   let deepest = 0;

@@ -1,17 +1,17 @@
 import { Heap } from './heap.ts';
 import type { Timer } from './time.ts';
 
-/** Cancelled timers stay in the heap until they come out; above this many, and a majority, they are cleared away. */
+/** Cancelled timers stay in the heap until they exceed both this number and the live timers. Then it is compacted. */
 const CANCELLED_MAX = 1024;
 
-/** Whose timers they are: all of them can be dropped at once. */
+/** Allows a group of timers to be cancelled at once. */
 export interface TimerOwner {
   isDropped: boolean;
 }
 
 /**
- * Time that only moves when it is told to. Timers run in the order of their due time, those of one instant in the order in which they
- * were set, so the same calls give the same story.
+ * Virtual time, which advances only on request. Timers run in order of due time and then of creation, so execution is
+ * deterministic.
  */
 export class TimeLine {
   nowMs = 0;
@@ -36,13 +36,13 @@ export class TimeLine {
     return undefined;
   }
 
-  /** Runs what falls due until then, each at its own time. */
+  /** Runs every timer due by `untilMs`, each at its own due time. */
   advance(untilMs: number): void {
     for (let next = this.peek(); next !== undefined && next.dueMs <= untilMs; next = this.peek()) this.runNext();
     this.nowMs = Math.max(this.nowMs, untilMs);
   }
 
-  /** Moves time to the next timer and runs it. False if none waits. */
+  /** Advances to the next timer and runs it. Returns false if there is none. */
   runNext(): boolean {
     const timer = this.peek();
     if (timer === undefined) return false;

@@ -1,20 +1,20 @@
-/** A pending call of `Clock.after`. Cancelling one that has run, or twice, does nothing. */
+/** A pending `Clock.after` callback. Cancelling it twice, or after it has run, does nothing. */
 export interface Timer {
   cancel(): void;
 }
 
 /**
- * The port through which everything that lives in time learns of it. Production uses `system-clock.ts`, tests and
- * the simulator `virtual-clock.ts`. Rules never get a `Clock`: they get numbers.
+ * The clock port. Production uses `system-clock.ts`; tests and the simulator use `virtual-clock.ts`. Pure rules take
+ * times as numbers instead of a `Clock`.
  */
 export interface Clock {
-  /** Wall clock, ms since 1970 UTC. May jump; only for nominal times and for what people read. */
+  /** Wall time in ms since the Unix epoch. It may jump, so use it only for scheduled times and display. */
   now(): number;
   /** Monotonic time in ms, with fractions. For durations, leases and deadlines. */
   monotonic(): number;
   /**
-   * Calls `run` once, `delayMs` from now (0 or more). Never before the caller has returned. Where `looseMs` is given it may come
-   * sooner or later by as much, as soon as the thread is awake for something else: an idle node pays for each time it wakes.
+   * Calls `run` once, asynchronously, after `delayMs` (0 or more). With `looseMs`, it may run that much earlier or
+   * later to share a wake-up with other work, which saves CPU on an idle node.
    */
   after(delayMs: number, run: () => void, looseMs?: number): Timer;
 }

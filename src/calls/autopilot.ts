@@ -1,4 +1,4 @@
-/** The leader removes servers that have been gone for longer than a setting allows, where that is safe, and says so. */
+/** Dead server cleanup: the leader removes servers that have been unreachable for too long, if that is safe. */
 import { rateLimited } from '../base/rate-limited.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
 import type { MembershipRequests, MembershipRequestsOptions } from './membership-requests.ts';
@@ -9,7 +9,7 @@ export interface AutopilotOptions
   readonly log: Log;
   readonly metrics: Metrics;
   readonly membership: Pick<MembershipRequests, 'carryOut'>;
-  /** A server that is gone for so long is removed, if the others can do without it; 0: never. */
+  /** How long a server may be unreachable before it is removed; 0 disables removal. */
   readonly removeGoneAfterMs: number;
 }
 
@@ -26,11 +26,11 @@ export class Autopilot {
   constructor(options: AutopilotOptions) {
     this.#options = options;
     this.#log = rateLimited(options.log, options.clock, LINES_PER_MINUTE);
-    // At 0, so that the first removal is a rise.
+    // Initialise to 0 so that `increase()` sees the first removal.
     options.metrics.count('carillon_servers_removed_total', {}, 0);
   }
 
-  /** Another server leads, or this one anew. */
+  /** Called on every change of leader. */
   follow(isLeading: boolean): void {
     this.#isLeading = isLeading;
     this.#silent.forget();

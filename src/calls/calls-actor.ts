@@ -1,13 +1,13 @@
 /**
- * The way of a call. On each server this actor takes what clients want done, a write of jobs or a change of the servers, hands it to
- * the leader, and answers. It also tells those who wait for a run how that ended.
+ * Runs on every server. Forwards client writes and membership changes to the leader and returns the responses. It also
+ * notifies clients that are waiting for a run to finish.
  *
- *   write ──► here ──► leader's scheduler ──► raft ──► … ──► own apply ──► answer
- *   servers ──► here ──► leader's actor, `membership-requests.ts` ──► answer
+ *   write ───────► here ──► leader's scheduler ──► raft ──► … ──► local apply ──► response
+ *   membership ──► here ──► leader's actor, `membership-requests.ts` ──► response
  *
- * A write that got lost with a leader is handed on again under its request id, so it has one effect. What cannot be done is
- * refused by an entry too: its copies may still be under way, and another leader may think otherwise. A change of the servers is
- * handed on once.
+ * A write that was lost with a leader is resent under the same request ID, so it takes effect once. Rejections go
+ * through the log too, because a copy of the request may still reach another leader that would accept it. A membership
+ * change is sent only once.
  */
 import type { Actor, ActorContext, ActorRef, AskOutcome, Reply } from '../actors/actor.ts';
 import { type Random, randomInteger } from '../base/random.ts';
@@ -30,14 +30,14 @@ export interface CallsOptions {
   readonly state: State;
   readonly scheduler: ActorRef<CompleteMessage, CompleteAnswer>;
   readonly raft: ActorRef<RaftRequest, RaftAnswer>;
-  /** May get lost. */
+  /** Best effort: the message may be lost. */
   readonly toServer: (server: string, message: ForwardMessage) => void;
   readonly nameOf: (node: string) => string;
-  /** A server that is gone for so long is removed, if the others can do without it; 0: never. */
+  /** How long a server may be unreachable before it is removed; 0 disables removal. */
   readonly removeGoneAfterMs: number;
 }
 
-/** Waits here for its answer. */
+/** A client waiting for its response. */
 interface Client {
   readonly reply: Reply<CallsAnswer>;
   readonly waitMs: number | null;
@@ -47,25 +47,25 @@ interface Pending {
   readonly order: Order;
   readonly clients: Client[];
   readonly sinceMs: number;
-  /** When to hand it on again, monotonic. */
+  /** When to resend (monotonic). */
   sendAtMs: number;
-  /** Answers of others, to whom it was handed before, count no more. */
+  /** The latest recipient. Responses from earlier recipients are ignored. */
   sentTo: string | null;
-  /** Whether a leader may have proposed it: from then on its fate is unknown until it is answered. */
+  /** True once a leader may have proposed the request. Its outcome is then unknown until a response arrives. */
   wasTaken: boolean;
-  /** Questions to the scheduler here that are still open. While there are any, the call may yet take effect. */
+  /** Unanswered messages to the local scheduler. While there are any, the request may still take effect. */
   questions: number;
 }
 
-/** Repeats of a call that is still open are clients of their own. */
+/** Each retry of a pending request counts as a client. */
 const CLIENTS_MAX = 10_000;
-/** No leader for so long: the client is told, and nothing was proposed. Many clients wait for 5 s. */
+/** A request that was never proposed fails with `no-leader` after this long. Many clients time out at 5 s. */
 const NO_LEADER_MS = 4_500;
-/** Proposed and not answered for so long: nobody can say what will become of it. */
+/** A request that may have been proposed fails with `outcome-unknown` after this long. */
 const UNKNOWN_MS = 10_000;
 const RESEND_MS = 1_000;
 const LATER_MS = 30;
-/** So that many whose time is over one after another are looked at together. */
+/** Batches deadlines that are close together into one check. */
 const LOOK_MS_MIN = 50;
 const RAFT_MS = 3_000;
 
@@ -79,19 +79,19 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
   readonly #options: CallsOptions;
   readonly #context: ActorContext<CallsMessage, CallsAnswer>;
   readonly #pending = new Map<string | number, Pending>();
-  /** What the leader answered from a state that this server has not reached yet. */
+  /** Results from the leader at a log index that this server has not applied yet. */
   readonly #early = new Map<Pending, { readonly result: Result; readonly index: number }>();
   readonly #watchers: Watchers;
   readonly #membership: MembershipRequests;
   readonly #autopilot: Autopilot;
   #leader: string | null = null;
   #nextId = 1;
-  /** Of all that is pending. */
+  /** Total across all pending requests. */
   #clients = 0;
-  /** As raft was told; null: not yet. */
+  /** Whether clients are waiting, as last reported to Raft; null before the first report. */
   #isAttended: boolean | null = null;
   #look: Timer | null = null;
-  /** When that comes, monotonic. */
+  /** When that timer fires (monotonic). */
   #lookAtMs = Number.POSITIVE_INFINITY;
 
   constructor(options: CallsOptions, context: ActorContext<CallsMessage, CallsAnswer>) {
@@ -132,7 +132,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
       case 'submit':
         return this.#submit(message.submission, reply, message.waitMs ?? null);
       case 'membership':
-        // Who looks at a cluster without a leader wants to see what there is.
+        // Without a leader, answer a status request from local knowledge.
         if (this.#leader === null && message.request.type === 'status') {
           return this.#membership.carryOut(message.request, reply);
         }
@@ -190,7 +190,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     this.#lookBy(pending.sendAtMs);
   }
 
-  /** For one more client; else it is told so. */
+  /** Reserves capacity for one more client, or replies `overloaded` and returns false. */
   #hasRoom(reply: Reply<CallsAnswer>): boolean {
     if (this.#clients < CLIENTS_MAX) {
       this.#clients += 1;
@@ -212,11 +212,11 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     const { order } = pending;
     pending.sendAtMs = this.#context.clock.monotonic() + RESEND_MS;
     if (this.#leader === null) return;
-    // Should its leader be gone, nobody can tell what that one has done with a change of the servers.
+    // Never resend a membership request: the previous leader may have carried it out.
     if (order.type === 'membership-request' && pending.sentTo !== null) return;
     pending.sentTo = this.#leader;
     if (this.#leader === node && order.type === 'forward') return this.#complete(pending, order.call);
-    // It may be done there without our hearing of it.
+    // The leader may carry it out without this server being notified.
     pending.wasTaken = true;
     if (this.#leader !== node) toServer(this.#leader, order);
     else if (order.type === 'membership-request') {
@@ -254,7 +254,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
       const { id, request } = message;
       const answered = (answer: MembershipAnswer): void =>
         this.#options.toServer(from, { type: 'membership-answer', id, answer });
-      // One that has just been elected knows how far the others are before it is ready for anything else.
+      // A newly elected leader can report its peers' progress before it is ready for other requests.
       const isReady = this.#leader === this.#options.node || request.type === 'status';
       return isReady ? this.#membership.carryOut(request, answered) : answered(NO_LEADER);
     }
@@ -274,16 +274,16 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     const pending = this.#pending.get(event.scope);
     if (pending?.order.type !== 'forward') return;
     const { bodyHash, callId } = pending.order.call.request;
-    // Another server's call may have the same request id. With another body this one gets an answer of its own.
+    // A request on another server may use the same ID. If its body differs, this one gets a separate response.
     if (event.bodyHash !== bodyHash) return;
-    // What was done is done for both, but a refusal is that call's alone; meanwhile this one was not proposed.
+    // A success applies to both requests, but a rejection only to the other one, so this one must be resent.
     const isRefusedElsewhere = event.result.type === 'refused' && event.callId !== callId;
     if (event.isStale || isRefusedElsewhere) return this.#send(pending);
     const index = this.#options.state.meta.appliedIndex;
     this.#finish(pending, { type: 'done', result: event.result, index }, true);
   }
 
-  /** Whoever is answered must find here what the answer says. */
+  /** Holds each result until this server has applied its index, so that clients can read their own writes. */
   #finishEarly(): void {
     const { appliedIndex } = this.#options.state.meta;
     for (const [pending, { result, index }] of this.#early) {
@@ -291,7 +291,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     }
   }
 
-  /** `isNew`: the answer is an event of the own apply, and what it started can only end in later events. */
+  /** `isNew`: the response comes from a local apply event, so a run that it started can only end in a later event. */
   #finish(pending: Pending, answer: CallsAnswer, isNew = false): void {
     if (this.#pending.get(keyOf(pending.order)) !== pending) return;
     this.#forget(pending);
@@ -300,7 +300,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
         reply(answer);
         continue;
       }
-      // The watcher stands before the next event is heard, so no end of a run that has just started is missed.
+      // Register the watcher before handling the next event, so that the end of a new run is not missed.
       this.#watch(answer.result.run.id, isNew, waitMs, (finished) =>
         reply(finished === undefined ? answer : { ...answer, finished }),
       );
@@ -320,7 +320,10 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     if (leader !== null) for (const pending of this.#pending.values()) this.#send(pending);
   }
 
-  /** A timer for the next deadline, and no beat: most that wait are answered before, and a long wait wakes nobody. */
+  /**
+   * Ensures a deadline check by `atMs`. One timer replaces polling: most requests finish first, and long waits cost
+   * nothing.
+   */
   #lookBy(atMs: number): void {
     if (atMs >= this.#lookAtMs) return;
     const nowMs = this.#context.clock.monotonic();
@@ -343,7 +346,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     this.#lookBy(Math.min(nextMs, this.#watchers.dropOverdue(nowMs)));
   }
 
-  /** No event says that an entry without events was applied. */
+  /** Held results need polling, because applying an entry does not always emit an event. */
   get #nextEarlyMs(): number {
     return this.#early.size > 0 ? this.#context.clock.monotonic() : Number.POSITIVE_INFINITY;
   }
@@ -374,7 +377,7 @@ function mayBeDone({ wasTaken, questions }: Pending): boolean {
   return wasTaken || questions > 0;
 }
 
-/** Unique among the calls of ten minutes: 62 random bits. */
+/** 62 random bits: enough to be unique among ten minutes of requests. */
 function newCallId(random: Random): string {
   const part = (): string => randomInteger(random, 0, 2 ** 31 - 1).toString(36);
   return `${part()}-${part()}`;

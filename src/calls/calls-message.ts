@@ -1,22 +1,22 @@
-/** What a server asks the actor of its calls, and how that answers. */
+/** The messages that the calls actor receives, and its replies. */
 import type { FinishedRun, Result, Submission } from '../scheduler/state/intent.ts';
 import type { EventsMessage, Progress } from '../scheduler/storage/state-actor.ts';
 import type { ForwardedMessage } from './forwards.ts';
 import type { MembershipAnswer, MembershipRequest } from './membership-requests.ts';
 
 export type CallsMessage =
-  /** Asked: {@link SubmitAnswer}; with `waitMs`, of a run that starts, once it has ended or so long after its start. */
+  /** Replies with {@link SubmitAnswer}. With `waitMs`, also waits up to that long for a started run to finish. */
   | { readonly type: 'submit'; readonly submission: Submission; readonly waitMs?: number }
-  /** Asked: {@link MembershipAnswer}. */
+  /** Replies with {@link MembershipAnswer}. */
   | { readonly type: 'membership'; readonly request: MembershipRequest }
-  /** Asked: {@link WaitAnswer}, when the run has ended or is not known here, or so long after the question. */
+  /** Replies with {@link WaitAnswer} when the run has finished, if it is unknown here, or after `waitMs`. */
   | { readonly type: 'await-run'; readonly run: string; readonly waitMs: number }
   | EventsMessage
   | Progress
   | ForwardedMessage
-  /** A timer or an answer of its own. */
+  /** Internal: runs the callback of a timer or reply. */
   | { readonly type: 'run'; readonly run: () => void }
-  /** The server is about to stop: nobody waits here any longer for a run that goes on elsewhere. */
+  /** The server is shutting down: releases all clients that are waiting for runs. */
   | { readonly type: 'let-go' };
 
 export type SubmitAnswer =
@@ -24,7 +24,7 @@ export type SubmitAnswer =
       readonly type: 'done';
       readonly result: Result;
       readonly index: number;
-      /** Of a run that was waited for. Null: nobody knows it any more. Absent: the wait was over first. */
+      /** The awaited run. Null if it no longer exists; absent if the wait timed out. */
       readonly finished?: FinishedRun | null;
     }
   | {
@@ -35,10 +35,9 @@ export type SubmitAnswer =
 
 export interface WaitAnswer {
   readonly type: 'over';
-  /** Null: nobody knows the run any more. Undefined: the wait was over first. */
+  /** Null if the run no longer exists; undefined if the wait timed out. */
   readonly finished: FinishedRun | null | undefined;
   readonly index: number;
 }
 
-/** Each to its own question. */
 export type CallsAnswer = SubmitAnswer | MembershipAnswer | WaitAnswer;

@@ -1,7 +1,7 @@
 /**
- * Calls on their way between two servers: from the one that took a call to the leader, and the answer back. Writes go straight to
- * the leader's scheduler. All that one turn has of them for a server goes in one frame, since sealing, sending and opening a frame
- * costs more than a call in it.
+ * Carries requests from the receiving server to the leader, and the responses back. Writes go straight to the leader's
+ * scheduler. All writes for a server in one turn share a frame, because a frame costs more to sign, send and verify
+ * than a request does to handle.
  */
 import type { ActorRef, AskOutcome } from '../actors/actor.ts';
 import { encodeFrame } from '../cluster/json-frame.ts';
@@ -9,18 +9,18 @@ import type { CompleteMessage } from '../scheduler/leader/leader.ts';
 import type { CompleteAnswer, WriteCall } from '../scheduler/state/intent.ts';
 import type { MembershipAnswer, MembershipRequest } from './membership-requests.ts';
 
-/** A call, for the leader. */
+/** Sent to the leader. */
 export type Order =
   | { readonly type: 'forward'; readonly call: WriteCall }
   | { readonly type: 'membership-request'; readonly id: number; readonly request: MembershipRequest };
 
-/** To the server that took the call. */
+/** Sent back to the server that received the request. */
 export type OrderAnswer =
   | {
       readonly type: 'forward-answer';
       readonly scope: string;
       readonly callId: string;
-      /** Who sent the call takes it for proposed until it hears otherwise. */
+      /** `proposed` is never sent: the requester assumes it by default. */
       readonly answer: Exclude<CompleteAnswer, { readonly type: 'proposed' }>;
     }
   | { readonly type: 'membership-answer'; readonly id: number; readonly answer: MembershipAnswer };
@@ -29,12 +29,12 @@ export type ForwardMessage = Order | OrderAnswer;
 
 type WriteMessage = Extract<ForwardMessage, { readonly type: 'forward' | 'forward-answer' }>;
 
-/** What is about the servers goes in a frame of its own. */
+/** Membership messages are not batched. */
 export type ForwardFrame =
   | { readonly type: 'forwards'; readonly messages: readonly WriteMessage[] }
   | Exclude<ForwardMessage, WriteMessage>;
 
-/** For the actor that takes calls. */
+/** Passed on to the calls actor. */
 export interface ForwardedMessage {
   readonly type: 'forwarded';
   readonly from: string;
@@ -44,20 +44,20 @@ export interface ForwardedMessage {
 export interface ForwardsOptions {
   readonly scheduler: ActorRef<CompleteMessage, CompleteAnswer>;
   readonly calls: () => ActorRef<ForwardedMessage, unknown>;
-  /** May lose it. */
+  /** Best effort: the frame may be lost. */
   readonly send: (server: string, frame: Uint8Array) => void;
   /** Calls `run` once, after the messages that are being handled now. */
   readonly atTurnEnd: (run: () => void) => void;
 }
 
-/** A scheduler that has not said for so long whether it takes a call may yet do so. */
+/** How long to wait for the scheduler's reply. After a timeout, it may still propose the request. */
 export const COMPLETE_MS = 10_000;
-/** What NATS carries is four times as much by default; one message alone may be longer. */
+/** A quarter of the default NATS `max_payload`. A frame with a single message may be larger. */
 const FRAME_BYTES_MAX = 256 * 1024;
 
 export class Forwards {
   readonly #options: ForwardsOptions;
-  /** Of this turn, by server. */
+  /** This turn's messages, by server. */
   readonly #waiting = new Map<string, WriteMessage[]>();
 
   constructor(options: ForwardsOptions) {
@@ -108,7 +108,7 @@ export class Forwards {
   }
 }
 
-/** A question that was not answered in time may have been heard: the call's fate is unknown. */
+/** A request that timed out may still have been received, so treat it as proposed. */
 export function completionOf(outcome: AskOutcome<CompleteAnswer>): CompleteAnswer {
   if (outcome.type === 'answer') return outcome.answer;
   return outcome.code === 'mailbox-full' ? { type: 'refused', code: 'overloaded' } : { type: 'proposed' };

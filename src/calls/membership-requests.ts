@@ -1,7 +1,7 @@
 /**
- * What can be wanted of the servers of a cluster, and how the leader carries it out:
+ * Carries out membership requests on the leader: status, configuration changes and leadership transfers.
  *
- *   request ──► raft: status ──► judge ──► raft: configure, transfer ──► status, until it is committed ──► answer
+ *   request ──► raft: status ──► safety check ──► raft: configure or transfer ──► poll until committed ──► response
  */
 import type { Log } from '../base/telemetry.ts';
 import type { Clock } from '../base/time.ts';
@@ -12,15 +12,15 @@ import { judgeChange, judgeTransfer, SAFE } from './membership-rules.ts';
 
 export type MembershipRequest =
   | { readonly type: 'status' }
-  /** `name`: of its server, for the log; a new one has told its own to nobody but those that heard it wait. */
+  /** `name` is the server's name for logging, since the leader may not know a new server's name yet. */
   | ({ readonly type: 'configure'; readonly change: ConfigurationChange; readonly name?: string } & Signed)
-  /** Null: to the follower that is furthest. */
+  /** `to: null` selects the most up-to-date follower. */
   | { readonly type: 'transfer'; readonly to: string | null };
 
 type Configure = Extract<MembershipRequest, { readonly type: 'configure' }>;
 
 export type MembershipAnswer =
-  /** What the leader knows now that the request is done. Of a question without a leader: what this server knows. */
+  /** The leader's status after the request. For a status request without a leader, this server's own. */
   | { readonly type: 'done'; readonly status: RaftStatus; readonly leader: string | null }
   | {
       readonly type: 'failed';
@@ -35,25 +35,25 @@ export interface MembershipRequestsOptions {
   readonly nameOf: (node: string) => string;
   readonly clock: Clock;
   readonly log: Pick<Log, 'info'>;
-  /** Null: raft has not answered in time. */
+  /** Passes null if Raft did not reply in time. */
   readonly askRaft: (request: RaftRequest, answered: (answer: RaftAnswer | null) => void) => void;
   readonly after: (delayMs: number, run: () => void) => void;
-  /** For the status, since this server leads no longer, and only a leader knows how far the others are. */
+  /** Fetches the status from the new leader after this server stepped down. Only a leader knows its peers' progress. */
   readonly askLeader: (leader: string | null, answered: Answered) => void;
 }
 
 const REQUESTS_MAX = 100;
 const COMMIT_MS = 5_000;
 const LOOK_MS = 50;
-/** Most are over sooner. */
+/** Most elections finish sooner. */
 const ELECTION_MS = 3_000;
-/** Three heartbeats: who lives has answered a new leader by then. */
+/** Three heartbeats, by which time every live peer has answered a new leader. */
 const HEAR_MS = 300;
 
 export class MembershipRequests {
   readonly #options: MembershipRequestsOptions;
   #requests = 0;
-  /** Since when this server is known here to lead in this term. */
+  /** When this server was first seen here as the leader of this term. */
   #led = { term: -1, sinceMs: 0 };
 
   constructor(options: MembershipRequestsOptions) {
@@ -76,7 +76,7 @@ export class MembershipRequests {
     });
   }
 
-  /** `silent`: the answer where raft says nothing. */
+  /** Reads the Raft status. `onTimeout` is the response if Raft does not reply. */
   #look(silent: MembershipAnswer, end: Answered, heard: (status: RaftStatus) => void): void {
     this.#options.askRaft({ type: 'status' }, (answer) => {
       if (answer?.type !== 'status') return end(silent);
@@ -85,7 +85,7 @@ export class MembershipRequests {
     });
   }
 
-  /** A leader that has just been elected has heard nobody yet: the others would be called gone, and changes be refused. */
+  /** A new leader must wait to hear from its peers, or it would report them unreachable and reject changes. */
   #mayHearMore({ role, term, peers }: RaftStatus): boolean {
     const nowMs = this.#options.clock.monotonic();
     if (role !== 'leader' || peers.every(({ isActive }) => isActive)) return false;
@@ -106,7 +106,7 @@ export class MembershipRequests {
     const untilMs = clock.monotonic() + COMMIT_MS;
     askRaft({ type: 'configure', change }, (answer) => {
       if (answer?.type === 'configured') return this.#confirm(change, untilMs, end);
-      // It may be in the log.
+      // The change may be in the log.
       if (answer?.type !== 'configure-refused') return end(UNKNOWN);
       const { code, message } = answer;
       end(code === 'conflict' || code === 'invalid' ? { type: 'failed', code, message } : NO_LEADER);
@@ -145,7 +145,7 @@ export class MembershipRequests {
     const [other = null] = configuration.voters;
     if (role === 'leader') return end({ type: 'done', status, leader });
     if (leader !== null || configuration.voters.includes(node)) return askLeader(leader, end);
-    // Who has left hears no leader any more. Each of the others says how things stand, and soon who leads.
+    // A removed server no longer hears from the leader, so poll a remaining voter until it knows one.
     const untilMs = clock.monotonic() + ELECTION_MS;
     const askOther = (): void =>
       askLeader(other, (answer) => {
@@ -157,7 +157,7 @@ export class MembershipRequests {
   }
 }
 
-/** No change is under way any more, and there is nothing left to do. One that was rolled back leaves no trace. */
+/** True if the committed configuration includes the change. A change that was rolled back leaves no trace. */
 function isDone({ configuration, isConfigurationCommitted }: RaftStatus, change: ConfigurationChange): boolean {
   const isSettled = isConfigurationCommitted && configuration.outgoing.length === 0;
   return isSettled && changeMembership(configuration, change).type === 'unchanged';

@@ -1,6 +1,6 @@
 /**
- * Which changes of the servers are safe, as rules over what the leader's raft knows. Raft itself takes any change that
- * agrees with its algorithm; these refuse what would leave a cluster that cannot decide, or would soon not be able to.
+ * Pure safety checks for membership changes, based on the leader's Raft status. Raft accepts any valid change; these
+ * rules reject those that would lose quorum or put it at risk.
  */
 import { majority } from '../raft/configuration.ts';
 import type { ConfigurationChange, RaftStatus } from '../raft/raft-protocol.ts';
@@ -9,7 +9,7 @@ export type Verdict = { readonly isSafe: true } | { readonly isSafe: false; read
 
 export const SAFE: Verdict = { isSafe: true };
 
-/** `status` is that of the leader. `nameOf` is for the message. */
+/** `status` must be the leader's. `nameOf` is used in the error message. */
 export function judgeChange(
   status: RaftStatus,
   own: string,
@@ -29,7 +29,7 @@ export function judgeChange(
   );
 }
 
-/** A transfer to a server that cannot take over costs the cluster its leader for nothing. */
+/** A transfer to a server that cannot take over would leave the cluster without a leader for nothing. */
 export function judgeTransfer(status: RaftStatus, to: string, nameOf: (node: string) => string): Verdict {
   const { configuration, peers } = status;
   if (!configuration.voters.includes(to)) return unsafe(`${nameOf(to)} does not vote, so it cannot lead`);
@@ -38,7 +38,7 @@ export function judgeTransfer(status: RaftStatus, to: string, nameOf: (node: str
   return peer.isWounded ? unsafe(`${nameOf(to)} has to heal first: its log had lost entries`) : SAFE;
 }
 
-/** For how long each server has been silent, as one leader has seen it. */
+/** Tracks how long each server has been unreachable from the current leader. */
 export class SilentServers {
   readonly #sinceMs = new Map<string, number>();
 
@@ -55,22 +55,22 @@ export class SilentServers {
     return nowMs - (this.#sinceMs.get(node) ?? nowMs);
   }
 
-  /** Another leader looks from now on, or this one anew. */
+  /** Call on every change of leader. */
   forget(): void {
     this.#sinceMs.clear();
   }
 }
 
-/** No server is removed on its own where fewer would vote then: it would make the cluster no safer. */
+/** Automatic removal never leaves fewer voters than this, since that would not make the cluster safer. */
 const VOTERS_LEFT_MIN = 3;
 
 export type Sweep =
   | { readonly type: 'none' }
   | { readonly type: 'remove'; readonly node: string; readonly silentMs: number }
-  /** It is gone for long enough, and the others could not do without it. */
+  /** The server is due for removal, but removing it is unsafe. */
   | { readonly type: 'keep'; readonly node: string; readonly silentMs: number; readonly why: string };
 
-/** The server that has been gone for `afterMs` and more, one at a time (autopilot). */
+/** Picks at most one server that has been unreachable for `afterMs` or longer, for the autopilot. */
 export function chooseGone(
   status: RaftStatus,
   own: string,
@@ -91,7 +91,7 @@ export function chooseGone(
   if (rest.length < VOTERS_LEFT_MIN) {
     return { type: 'keep', ...longest, why: `only ${rest.length} servers would vote without it: replace it` };
   }
-  // With another one gone as well, a cluster that shrinks step by step ends with whoever happens to be left.
+  // Do not remove a voter while another is unhealthy, or the cluster could shrink step by step to an arbitrary rest.
   if (!rest.every((voter) => isWell(status, own, voter))) {
     return { type: 'keep', ...longest, why: 'not all other servers are well' };
   }

@@ -1,4 +1,4 @@
-/** Who waits for which run to end. Bounded; a wait that is over is forgotten. */
+/** Tracks the clients that are waiting for runs to finish. Their number is bounded, and expired waits are dropped. */
 import { parseRunId, partsOfRun } from '../jobs/ids.ts';
 import { isFinished } from '../jobs/run.ts';
 import type { FinishedRun } from '../scheduler/state/intent.ts';
@@ -10,7 +10,7 @@ import type { State } from '../scheduler/state/state.ts';
 
 interface Watcher {
   readonly untilMs: number;
-  /** Null: nobody knows the run any more. Absent: the wait was over first, or too many wait. */
+  /** Called with null if the run no longer exists, and with no argument on a timeout or if too many are waiting. */
   readonly tell: (finished?: FinishedRun | null) => void;
 }
 
@@ -31,11 +31,11 @@ export class Watchers {
     return this.#size;
   }
 
-  /** `isNew`: the run began with an event that is being heard, and can only end in later ones. */
+  /** `isNew`: the run was started by the event being handled, so it can only end in a later event. */
   add(run: string, isNew: boolean, watcher: Watcher): void {
     const row = this.#rowOf(run);
     if (row !== undefined && isFinished(row.state)) return watcher.tell(this.#read(run));
-    // The state may be ahead of the events: a new run that is gone from it is still to be told of.
+    // The state may be ahead of the events, so a new run that is already deleted still has an end event to come.
     if (row === undefined && !isNew) return watcher.tell(null);
     if (this.#size >= WATCHERS_MAX) return watcher.tell();
     const watchers = this.#byRun.get(run);
@@ -44,12 +44,11 @@ export class Watchers {
     this.#size += 1;
   }
 
-  /** A run has ended. `told`: as its event has it. */
+  /** `fromEvent` is the finished run, if the event carries it. */
   ended(run: string, told: FinishedRun | null): void {
     if (this.#byRun.has(run)) this.#tell(run, told ?? this.#read(run) ?? null);
   }
 
-  /** Null: nobody knows it any more. */
   #tell(run: string, finished: FinishedRun | null): void {
     const watchers = this.#byRun.get(run);
     if (watchers === undefined) return;
@@ -58,12 +57,12 @@ export class Watchers {
     for (const watcher of watchers) watcher.tell(finished);
   }
 
-  /** Nobody will know these runs any more. */
+  /** Releases the watchers of a deleted job's runs. */
   tellJob(uid: string): void {
     for (const run of this.#byRun.keys()) if (run.startsWith(`${uid}-`)) this.#tell(run, null);
   }
 
-  /** Where the state lies now. In a new place a snapshot has brought what happened meanwhile, without events. */
+  /** A new storage name means that a snapshot was installed, which emits no events, so recheck every run. */
   follow(storageName: string): void {
     if (storageName === this.#storageName) return;
     this.#storageName = storageName;
@@ -73,7 +72,7 @@ export class Watchers {
     }
   }
 
-  /** Gives the end of the next wait, monotonic; infinity: there is none. */
+  /** Releases expired watchers. Returns the next deadline (monotonic), or infinity if there is none. */
   dropOverdue(nowMs: number): number {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const [run, watchers] of this.#byRun) {
@@ -92,7 +91,7 @@ export class Watchers {
     return parts && this.#state.get<RunRow>(keys.run(parts.uid, `${parts.cause}${parts.key}`));
   }
 
-  /** Of a large run the last attempt of each target: nothing else moves on this thread meanwhile. */
+  /** For a large run, reads only the last attempt of each target, because the read blocks this thread. */
   #read(run: string): FinishedRun | undefined {
     const row = this.#rowOf(run);
     if (row === undefined) return undefined;

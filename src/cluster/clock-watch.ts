@@ -1,27 +1,27 @@
 /**
- * Notices on a node that the wall clock of its machine is wrong, and says so there, where somebody can mend it. A leader takes the time
- * of most servers whatever its own clock says, so that nothing else would show it.
+ * Detects clock skew on this machine and logs a warning here, where an operator can fix it. Nothing else would reveal
+ * the skew, because a leader with a wrong clock uses the time of the majority.
  */
 import { rateLimited } from '../base/rate-limited.ts';
 import type { Log } from '../base/telemetry.ts';
 import type { Clock } from '../base/time.ts';
 import type { Peer } from './presence-peers.ts';
 
-/** Clocks that are less far apart agree, as a leader has it. */
+/** Largest skew that is tolerated. The leader uses the same threshold. */
 const AGREE_MS = 10_000;
 const LOOK_MS = 5_000;
-/** A node that stood still reads first what was said meanwhile. */
+/** Require three checks in a row: after a stall, queued announcements look skewed. */
 const LOOKS = 3;
 const LINES_PER_MINUTE = 1;
 
 interface ClockWatchOptions {
-  /** Other servers, each with the last word that was heard of it. */
+  /** The other servers, each with its latest announcement. */
   readonly servers: () => readonly Peer[];
   readonly clock: Clock;
   readonly log: Log;
 }
 
-/** Until the returned function is called. */
+/** Returns a function that stops the checks. */
 export function watchClock({ servers, clock, log }: ClockWatchOptions): () => void {
   const lines = rateLimited(log, clock, LINES_PER_MINUTE);
   let wrongLooks = 0;
@@ -35,7 +35,10 @@ export function watchClock({ servers, clock, log }: ClockWatchOptions): () => vo
   return () => timer.cancel();
 }
 
-/** Undefined: at least half of the servers agree with this machine. `offsetMs`: its wall clock less its monotonic one. */
+/**
+ * Returns a warning, or undefined if at least half of the servers agree with this machine. `offsetMs` is the local wall
+ * clock minus the local monotonic clock.
+ */
 function clockFault(servers: readonly Peer[], offsetMs: number): string | undefined {
   const heard = servers.flatMap(({ here: { name, wallMs }, heardMs }) =>
     wallMs === undefined ? [] : [{ name, aheadMs: offsetMs - (wallMs - heardMs) }],

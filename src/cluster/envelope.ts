@@ -4,19 +4,19 @@ import { crc32Of } from '../base/hash.ts';
 import type { Channel } from './transport.ts';
 
 /**
- * The envelope of every frame between nodes; big endian. What it is not addressed to, or cannot prove, is refused
- * before anybody looks at the body.
+ * The binary envelope (big endian) around every frame between nodes. A frame that is misaddressed or fails
+ * authentication is rejected before its body is read.
  *
  *     version u8 · flags u8 · channel u8 · thread u8 · group u16 · cluster 16
  *     from 16 · from boot u32 · to 16 · to boot u32 · count u48 · body · MAC 16 · CRC-32 u32
  *
- * The MAC (HMAC-SHA-256 of all before it, cut to 16 bytes) proves that the sender has the cluster key; the CRC, over
- * all before it, tells a damaged frame from a forged one. The count tells a frame from one that is sent again: no two
- * frames of a thread in one life have the same (`seen-frames.ts`).
+ * The MAC (HMAC-SHA-256 of all preceding bytes, truncated to 16) proves that the sender has the cluster key. The CRC of
+ * all preceding bytes distinguishes a corrupted frame from a forged one. `count` is a sequence number, unique per
+ * thread and boot, that detects replays (`seen-frames.ts`).
  */
 export interface Envelope {
   readonly channel: Channel;
-  /** Of the sender. */
+  /** The sending thread. */
   readonly thread: Thread;
   /** Raft group, 0 to 65,535. */
   readonly group: number;
@@ -26,30 +26,31 @@ export interface Envelope {
   readonly fromBoot: number;
   /** nodeId, or `NOBODY` for every node. */
   readonly to: string;
-  /** Boot counter of the receiver, or 0 for whichever it is in. */
+  /** The receiver's boot counter, or 0 for any boot. */
   readonly toBoot: number;
-  /** From 1 up; 0 in the hall, where frames are not counted. */
+  /** Sequence number, from 1. Always 0 in discovery messages. */
   readonly count: number;
   readonly body: Uint8Array;
 }
 
-/** Who counts: threads share nothing, so each that sends counts for itself. */
+/** Threads share no memory, so each has its own sequence numbers. */
 export type Thread = 'main' | 'consensus';
 
-/** What a receiver compares frames with. */
+/** The local identity that incoming frames are checked against. */
 export interface Addressee {
   readonly cluster: string;
   readonly nodeId: string;
   readonly boot: number;
-  /** Empty: no proof is asked for, and none is accepted, so that a node without the key is noticed on both sides. */
+  /** If empty, only unsigned frames are accepted, so that both sides notice a node without the key. */
   readonly key: Uint8Array;
-  /** Proves as much, while the key of the cluster is changed node by node. Frames are sealed with `key` alone. */
+  /** A second key that is accepted during key rotation. Outgoing frames are always signed with `key`. */
   readonly otherKey?: Uint8Array;
 }
 
 /**
- * `channel`: a good frame where it does not belong, say one that was caught and sent anew to another subject. `replay`:
- * a good frame that has come already, or much too late. Whoever keeps the counts says that, `decodeEnvelope` does not.
+ * `channel`: a valid frame on the wrong channel, for example one that was captured and sent to another subject.
+ * `replay`: a valid frame that is a duplicate or far too late. `ReplayGuard` detects replays; `decodeEnvelope` does
+ * not.
  */
 export const ENVELOPE_REFUSALS = [
   'short',
@@ -68,10 +69,10 @@ export type Decoded =
   | { readonly type: 'envelope'; readonly envelope: Envelope }
   | { readonly type: 'refused'; readonly reason: EnvelopeRefusal };
 
-/** The id of no node and no cluster. Node and cluster ids are 16 bytes, written as 32 lower-case hex characters. */
+/** The null ID. Node and cluster IDs are 16 bytes, written as 32 lower-case hex characters. */
 export const NOBODY = '0'.repeat(32);
 
-/** What an envelope adds to its body. */
+/** Size of the header and trailer. */
 export const ENVELOPE_BYTES = 68 + 20;
 
 export function isId(text: string): boolean {
@@ -99,10 +100,10 @@ export function encodeEnvelope(envelope: Envelope, key: Uint8Array): Uint8Array 
   return frame;
 }
 
-/** `on` is the channel that it came by. Never throws, whatever the bytes are. The body is a view into the frame. */
+/** `on` is the channel that the frame arrived on. Never throws. The body is a view into the frame. */
 export function decodeEnvelope(bytes: Uint8Array, on: Channel, addressee: Addressee): Decoded {
   const frame = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  // The version decides how the rest is read, so it comes first, even in a frame that is too short for ours.
+  // The version determines the layout, so check it before the length.
   if (frame.byteLength > 0 && frame[0] !== VERSION) return refused('version');
   if (frame.byteLength < ENVELOPE_BYTES) return refused('short');
   const crcAt = frame.byteLength - CRC_BYTES;
@@ -111,7 +112,7 @@ export function decodeEnvelope(bytes: Uint8Array, on: Channel, addressee: Addres
   const channel = CHANNELS[frame[2] ?? CHANNELS.length];
   const thread = THREADS[frame[3] ?? THREADS.length];
   if (frame[1] !== FLAGS || channel === undefined || thread === undefined) return refused('version');
-  // All ids at once: each call of `toString` costs more than what it writes.
+  // Convert all IDs in one call: the overhead of `toString` exceeds the conversion itself.
   const ids = frame.toString('hex', CLUSTER_AT, COUNT_AT);
   const cluster = idIn(ids, CLUSTER_AT);
   if (cluster !== addressee.cluster) return refused('cluster');
@@ -139,9 +140,9 @@ export function decodeEnvelope(bytes: Uint8Array, on: Channel, addressee: Addres
 }
 
 const VERSION = 2;
-/** None yet. A frame with a flag that we do not know may mean something else than we would read. */
+/** No flags are defined yet. A frame with an unknown flag is rejected, since it could be misread. */
 const FLAGS = 0;
-/** The place of a channel, or of a thread, is its number on the wire: only ever append. */
+/** The array index of a channel or thread is its number on the wire: append only. */
 const CHANNELS: readonly Channel[] = ['raft', 'bulk', 'exec', 'alive', 'leader', 'forward', 'report'];
 const THREADS: readonly Thread[] = ['main', 'consensus'];
 const ID_BYTES = 16;
@@ -156,7 +157,6 @@ const MAC_BYTES = 16;
 const CRC_BYTES = 4;
 const NO_MAC = new Uint8Array(MAC_BYTES);
 
-/** Of all before `macAt`. */
 function macOf(frame: Uint8Array, macAt: number, key: Uint8Array): Uint8Array {
   if (key.byteLength === 0) return NO_MAC;
   return createHmac('sha256', key).update(frame.subarray(0, macAt)).digest().subarray(0, MAC_BYTES);

@@ -1,29 +1,30 @@
 /**
- * Genesis, as rules: what a server without a cluster does next, after what it heard. All of it is in the words that
- * everybody repeats, so a lost, late or doubled word changes nothing.
+ * Cluster bootstrap (genesis) as pure rules: they decide the next step of a server without a cluster from the
+ * announcements it has received. Announcements are repeated and carry the sender's whole state, so loss, delay and
+ * duplication are harmless.
  *
- *     lowest of exactly `expect` servers   makes its own promise durable, which proposes {uuid, voters}
- *     the other voters                     make the same promise durable, and say so
- *     the proposer, once all have          joins, durably: from here on the cluster exists
- *     the other voters                     hear that it exists, and join
+ *     lowest ID of exactly `expect` servers   persists its own promise, which proposes {uuid, voters}
+ *     the other voters                        persist the same promise and announce it
+ *     the proposer, once all have promised    persists its join: the cluster now exists
+ *     the other voters                        learn that it exists, and join
  *
- * Why no two clusters share a server: a cluster exists only if all its voters have promised, and only its proposer can
- * found it. A voter leaves a proposer only for a lower one, and only when the former can found nothing any more: it
- * gave up its own proposal to a lower one itself. Nobody takes up a proposal of its own again after that, so the word
- * that shows it holds for ever, however late it comes. A proposer may propose anew (a voter's disk is gone), under
- * another uuid: promises for the old one do not count.
+ * No two clusters can share a server. A cluster exists only if all its voters have promised, and only its proposer can
+ * found it. A voter switches only to a lower proposer, and only after its current proposer has itself promised to a
+ * lower one. A server that has abandoned its proposal never proposes again, so that evidence stays valid however late
+ * it arrives. A proposer may propose again under a new uuid (if a voter lost its disk); promises for the old uuid do
+ * not count.
  */
 import type { GenesisPromise } from './identity.ts';
 import type { Peer } from './presence-peers.ts';
 import { describeNode, type Refusal } from './presence-rules.ts';
 
-/** What a server found where it was told that others are. */
+/** The result of contacting the configured join addresses. */
 export interface Meeting {
-  /** `host:port` of each, as it was told. */
+  /** The configured addresses, as `host:port`. */
   readonly addresses: readonly string[];
-  /** Of the servers that have answered there, this one included if it is meant as well. */
+  /** The servers that answered there, including this one if its own address is listed. */
   readonly names: ReadonlySet<string>;
-  /** Why the others have not answered, for people; '' for none. */
+  /** Human-readable reason why the other addresses did not answer; '' if all did. */
   readonly trouble: string;
 }
 
@@ -32,37 +33,37 @@ export interface FormationView {
   readonly name: string;
   readonly clusterName: string;
   readonly promise: GenesisPromise | null;
-  /** Null: it founds no cluster, and waits for one that takes it. */
+  /** Null if this server does not bootstrap a cluster, and waits to be added to one. */
   readonly expect: number | null;
-  /** Absent: it was told of no others. */
+  /** Absent if no join addresses are configured. */
   readonly meeting?: Meeting;
-  /** Where the node's data is, for people. */
+  /** The data directory, for use in messages. */
   readonly directory: string;
-  /** Who was heard within `HEARD_MS`. */
+  /** Peers heard within `RECENT_PEER_MS`. */
   readonly peers: readonly Peer[];
-  /** The last word of a node, however old. */
+  /** Returns a node's latest announcement, however old. */
   readonly lastOf: (nodeId: string) => Peer | undefined;
-  /** For how long the fresh servers have been the same. */
+  /** How long the set of bootstrapping servers has been unchanged. */
   readonly settledMs: number;
   readonly nowMs: number;
-  /** Since when this node has been looking for its cluster. */
+  /** When this node started looking for its cluster. */
   readonly sinceMs: number;
 }
 
 export type Decision =
   | { readonly type: 'propose'; readonly voters: readonly string[] }
   | { readonly type: 'promise'; readonly promise: GenesisPromise }
-  /** To join: as the proposer, who founds the cluster with it, or after having heard that it exists. */
+  /** Joins an existing cluster or, on the proposer, founds it. */
   | { readonly type: 'join'; readonly clusterUuid: string; readonly voters: readonly string[] }
   | { readonly type: 'refuse'; readonly refusal: Refusal }
   | { readonly type: 'wait'; readonly message: string; readonly needsHelp: boolean };
 
-/** Four words of those who form a cluster. */
+/** Four announcement intervals during bootstrap. */
 export const HEARD_MS = 1_000;
 export const SETTLE_MS = 500;
-/** Servers that know this one from before find it within this time after it has started. */
+/** A lone server waits this long, so that servers that know it from an earlier cluster can find it. */
 const ALONE_MS = 3_000;
-/** A proposer that is silent for so long is missing. */
+/** A proposer that is silent this long is reported as missing. */
 const MISSING_MS = 10_000;
 
 export function decideServer(view: FormationView): Decision {
@@ -75,13 +76,13 @@ export function decideServer(view: FormationView): Decision {
   return promise.proposer === nodeId ? leadProposal(view, promise) : awaitProposer(view, promise);
 }
 
-/** An agent belongs to whatever cluster of the name there is; `clusterUuid` is not null if it knows only that. */
+/** An agent joins whichever cluster has the configured name, or only `clusterUuid` if that is set. */
 export function decideAgent(
   peers: readonly Peer[],
   clusterName: string,
   clusterUuid: string | null,
 ): Exclude<Decision, { readonly type: 'propose' | 'promise' | 'refuse' }> {
-  // What is not proven may be the last word of a cluster that is gone.
+  // An unproven announcement may be a delayed one from a cluster that no longer exists.
   const clusters = new Map(
     clustersAmong(peers)
       .filter(({ peer, ...cluster }) => peer.isProven && (clusterUuid ?? cluster.clusterUuid) === cluster.clusterUuid)
@@ -100,13 +101,13 @@ export function decideAgent(
   );
 }
 
-/** Servers of another name are not heard at all, nor is a node of `carillon dev`, so nobody can say which of these is wrong. */
+/** Servers with another cluster name and `carillon dev` nodes are invisible, so the hint lists all causes. */
 const NO_SERVERS =
   'Do they run, and with the same --cluster and --nats-url? A node of `carillon dev` takes no agents: start a `carillon server`';
 
 /**
- * Servers that want to found a cluster, those included that may still be refused; ascending, without this one. A
- * promise binds whatever the settings say by now.
+ * Returns the other servers that want to found a cluster, by ascending ID, including those that may still be rejected.
+ * A server that has promised is included whatever its current settings are.
  */
 export function freshServers(peers: readonly Peer[]): Peer[] {
   return peers
@@ -117,14 +118,14 @@ export function freshServers(peers: readonly Peer[]): Peer[] {
 interface Cluster {
   readonly clusterUuid: string;
   readonly voters: readonly string[];
-  /** Who says so. */
+  /** The server that announced this cluster. */
   readonly peer: Peer;
 }
 
 function clustersAmong(peers: readonly Peer[]): Cluster[] {
   return peers.flatMap((peer) => {
     const { clusterUuid, voters, isServer, stage } = peer.here;
-    // A server that starts may be about to be refused.
+    // A starting server may still be rejected.
     if (!isServer || stage !== 'running' || clusterUuid === null || voters === null) return [];
     return [{ clusterUuid, voters, peer }];
   });
@@ -136,12 +137,12 @@ function meetCluster(view: FormationView): Decision | undefined {
   const own = clusters.find(({ voters, peer }) => voters.includes(nodeId) || peer.here.learners.includes(nodeId));
   if (own !== undefined) {
     const { clusterUuid, voters } = own;
-    // The voters of the genesis stand in the first entry of the log, and those of today may be others.
+    // The first log entry lists the founding voters, which may differ from the current ones.
     if (promise?.clusterUuid === clusterUuid) return { type: 'join', clusterUuid, voters: promise.voters };
-    // Who was added later gets that entry from the others. It knows by these voters, which do not name it.
+    // A server added later receives that entry from the others. It recognises this case by its absence from `voters`.
     return { type: 'join', clusterUuid, voters: voters.filter((voter) => voter !== nodeId) };
   }
-  // A server that has just started names the voters of the genesis, until it has opened its log.
+  // Prefer the newest membership: a starting server announces the founding voters until it has opened its log.
   clusters.sort((left, right) => right.peer.here.membershipIndex - left.peer.here.membershipIndex);
   const foreign = clusters.find(({ peer }) => peer.isProven) ?? clusters[0];
   if (foreign === undefined) return undefined;
@@ -150,13 +151,13 @@ function meetCluster(view: FormationView): Decision | undefined {
   return wait(`hears server ${describePeer(foreign.peer)} of a cluster ${view.clusterName}, and asks it`);
 }
 
-/** It may be refused, or say in a moment that its cluster exists: until then nobody founds another one. */
+/** A starting member may be about to announce its cluster, so do not found another one until it runs or is rejected. */
 function awaitMember({ peers, clusterName }: FormationView): Decision | undefined {
   const member = peers.find(({ here }) => here.isServer && here.clusterUuid !== null);
   return member && wait(`server ${describePeer(member)} of a cluster ${clusterName} starts, and is waited for`);
 }
 
-/** A promise binds: whoever it was given to may still found that cluster, and counts on this server. */
+/** A promise is binding: its proposer may still found that cluster and rely on this server. */
 function boundElsewhere({ directory, clusterName, promise }: FormationView, cluster: Cluster): Refusal {
   const what =
     promise?.clusterUuid === cluster.clusterUuid
@@ -186,7 +187,7 @@ function waitsToBeAdded(view: FormationView, cluster: Cluster): string {
   return `${exists} and does not know this server${lost} ask one of its servers to add it: carillon cluster add ${name}`;
 }
 
-/** As any of its servers knows them: one that has just started has not heard all of the others yet. */
+/** Takes the voters' names from any member, since a server that has just started has not heard all the others. */
 function namesOf({ clusterUuid, voters, peer }: Cluster, peers: readonly Peer[] = [peer]): (string | undefined)[] {
   const members = peers.filter(({ here }) => here.clusterUuid === clusterUuid);
   return voters.map((nodeId) => {
@@ -203,14 +204,14 @@ function describeServers({ voters }: Cluster, names: readonly (string | undefine
   return `${countOf(voters.length)}: ${shown.join(', ')}`;
 }
 
-/** The proposal that this server must promise to now. */
+/** Returns the proposal that this server must now promise to, if any. */
 function bestOffer({ nodeId, expect, promise, peers, lastOf }: FormationView): GenesisPromise | undefined {
   const offers = freshServers(peers).flatMap(({ nodeId: proposer, here }) => {
     const offer = here.promise;
     if (here.stage !== 'forming' || offer === null || offer.proposer !== proposer) return [];
     return offer.voters.length === expect && offer.voters.includes(nodeId) ? [offer] : [];
   });
-  // Ascending by proposer, so the first is the lowest.
+  // Offers are sorted by proposer, so the first match is the lowest.
   return offers.find((offer) => {
     if (promise === null) return true;
     if (offer.proposer === promise.proposer) return offer.clusterUuid !== promise.clusterUuid;
@@ -234,7 +235,7 @@ function leadProposal(view: FormationView, promise: GenesisPromise): Decision {
   if (missing.length === 0) return { type: 'join', clusterUuid, voters };
   const again = considerProposing(view);
   if (again.type === 'wait') return again.needsHelp ? again : wait(`proposes a cluster; waits for ${nameAll(missing)}`);
-  // The same servers as before: they only need time.
+  // If the voters are unchanged, keep the proposal and wait.
   const isSame = again.type === 'propose' && again.voters.join() === voters.join();
   return isSame ? wait(`proposes a cluster; waits for the promise of ${nameAll(missing)}`) : again;
 

@@ -1,11 +1,11 @@
 /**
- * How a node finds its place: it listens whether it may exist (`presence-rules.ts`), then founds or finds its cluster
- * (`formation-rules.ts`), and goes on listening for as long as it lives (`presence.ts`).
+ * Node start-up: checks that no other node conflicts with this one (`presence-rules.ts`), founds or joins a cluster
+ * (`formation-rules.ts`), and then keeps listening for the life of the process (`presence.ts`).
  *
- *     open the hall → listen 300 ms and one word there and back → [no cluster yet: form] → run
+ *     open discovery → listen for 300 ms and one round trip → [no cluster yet: form one] → run
  *
- * A loop looks at what was heard every 50 ms and takes at most one step: so at most one write is under way, and what
- * is durable is said only after it is. Waiting has no end but `signal`: an operator has to act, and is told what to do.
+ * A loop polls every 50 ms and takes at most one step, so at most one write is in flight, and state is announced only
+ * after it is durable. Only `signal` ends the wait; the log tells the operator what to do.
  */
 import { CodedError, unreachable } from '../base/errors.ts';
 import { pauseOn } from '../base/pause-on.ts';
@@ -29,40 +29,40 @@ import { isSuccessor } from './successor.ts';
 
 export interface Formation {
   readonly clusterUuid: string;
-  /** nodeIds of the servers that vote, ascending; on a server those of the genesis. */
+  /** The voters' node IDs, ascending. On a server, these are the founding voters. */
   readonly voters: readonly string[];
 }
 
 export interface FormationOptions {
-  /** Of this boot of this node; nobody else listens to it. Stays open, whatever happens here. */
+  /** Used only by this boot of this node. The caller closes it. */
   readonly hall: Hall;
-  /** Just opened, so with a boot of its own. */
+  /** Freshly opened, so its boot counter is new. */
   readonly identity: Identity;
   readonly files: IdentityFiles;
   readonly isServer: boolean;
   /** The highest feature level that this build knows. */
   readonly knownLevel: number;
-  /** Where NATS is, for people. */
+  /** The NATS address, for use in messages. */
   readonly natsAddress: string;
-  /** Why it is not reached now, as far as that is known. */
+  /** Returns why NATS is unreachable, if known. */
   readonly natsProblem?: () => string | undefined;
-  /** How many servers found the cluster together; null: this node founds none. Ignored once there is a cluster. */
+  /** The number of founding servers; null if this node does not bootstrap. Ignored once it belongs to a cluster. */
   readonly expect: number | null;
-  /** As in `Here`. */
+  /** See `Announcement`. */
   readonly natsPeer?: string;
-  /** Of now; as in `FormationView`. */
+  /** Returns the current result; see `FormationView`. */
   readonly meeting?: () => Meeting;
   readonly clock: Clock;
   readonly log: Log;
-  /** A new random id: 32 hex characters. */
+  /** Returns a new random ID of 32 hex characters. */
   readonly mint: () => string;
-  /** What the node waits for, in words for people, again and again; and whether no server of a cluster is there to be asked. */
+  /** Called repeatedly with what the node is waiting for. `isAlone`: no member of a cluster is reachable. */
   readonly onWaiting?: (reason: string, isAlone: boolean) => void;
-  /** Breaks the waiting off with its reason. */
+  /** Aborts the wait. */
   readonly signal: AbortSignal;
-  /** After the start: this life must end, since a newer one runs or its disk failed. Called once. */
+  /** Called once if the process must stop after start-up, because a newer incarnation runs or the disk failed. */
   readonly onMustStop: (error: unknown) => void;
-  /** As in `PresenceOptions`, from the first word on. */
+  /** See `PresenceOptions`. Active from the first announcement. */
   readonly onLife?: (nodeId: string, boot: number) => void;
 }
 
@@ -73,15 +73,15 @@ export interface Formed {
 }
 
 /**
- * Resolves when the node knows its cluster and may run in it; rejects when it may not (`foreign-directory`,
- * `directory-unusable`), when its disk fails, or with the reason of `signal`.
+ * Resolves once the node knows its cluster and may run in it. Rejects if it may not (`foreign-directory`,
+ * `directory-unusable`), if its disk fails, or if `signal` is aborted.
  */
 export async function formOrJoin(options: FormationOptions): Promise<Formed> {
   const { isServer, files } = options;
   const onMustStop = once(options.onMustStop);
   const remembered = isServer ? { heardBoots: await openHeardBoots(files, onMustStop) } : {};
   const presence = new Presence({ ...options, ...remembered, life: options.mint(), onMustStop });
-  // Until its state says more. The first word of a new cluster must say so: a server with jobs that starts would give way to it.
+  // A new cluster must announce from the start that it has no jobs, or a starting server with jobs would yield to it.
   if (options.identity.clusterUuid === null) presence.hadJobs = () => false;
   try {
     await listen(options, presence).catch((error: unknown) => giveBootBack(options, presence, error));
@@ -98,11 +98,11 @@ export async function formOrJoin(options: FormationOptions): Promise<Formed> {
 const LOOK_MS = 50;
 const LISTEN_MS = 300;
 const CONNECT_MS = 1_000;
-/** What a node waits for is said so often, and sooner when it has changed. */
+/** How often the waiting reason is logged, if it is unchanged and if it has changed. */
 const SAY_AGAIN_MS = 5_000;
 const SAY_CHANGED_MS = 1_000;
 
-/** A server that founded its cluster alone, before there were others, has noted no voters. */
+/** A server that founded a single-server cluster may have no stored voters. */
 function knownFormation({ clusterUuid, voters, nodeId }: Identity, isServer: boolean): Formation | undefined {
   if (clusterUuid === null) return undefined;
   if (voters !== null) return { clusterUuid, voters };
@@ -110,8 +110,8 @@ function knownFormation({ clusterUuid, voters, nodeId }: Identity, isServer: boo
 }
 
 /**
- * A life that was refused before it was anybody gives its boot back: else a directory that was rolled back would be let
- * in at one of the next starts, once its counter has caught up, and a copy would overtake the directory itself.
+ * Undoes the boot increment of a start that was rejected. Otherwise repeated starts would let a rolled-back directory
+ * catch up and be admitted, and let a copy overtake the original.
  */
 async function giveBootBack({ files }: FormationOptions, { identity }: Presence, error: unknown): Promise<never> {
   if (error instanceof CodedError && identity.boot > 1)
@@ -119,7 +119,7 @@ async function giveBootBack({ files }: FormationOptions, { identity }: Presence,
   throw error;
 }
 
-/** Until whoever lives could have answered. A hall that closes meanwhile begins it anew. */
+/** Listens until every live node has had time to answer. Starts over if the connection drops. */
 async function listen(options: FormationOptions, presence: Presence): Promise<void> {
   const { hall, clock, natsAddress } = options;
   const waiting = new WaitingLines(options);
@@ -132,11 +132,11 @@ async function listen(options: FormationOptions, presence: Presence): Promise<vo
     if (!hall.isOpen) openSinceMs = undefined;
     else if (openSinceMs === undefined) {
       openSinceMs = nowMs;
-      // Asks at once: what was said before the hall was open is lost.
+      // Announce again now: anything sent before the connection was up is lost.
       presence.become({});
     }
     if (openSinceMs !== undefined && nowMs - openSinceMs >= LISTEN_MS && presence.echoMs >= openSinceMs) return;
-    // What takes long is worth a line; the first connection and the usual third of a second are not.
+    // Log only unusual delays, not the first connection or the normal 300 ms.
     if (openSinceMs === undefined) {
       if (nowMs - sinceMs >= CONNECT_MS) waiting.say(noHall(options), true);
     } else if (nowMs - openSinceMs >= SAY_AGAIN_MS)
@@ -145,7 +145,7 @@ async function listen(options: FormationOptions, presence: Presence): Promise<vo
   }
 }
 
-/** The cluster of an agent was brought back from one of its servers: the agent belongs to that one now. */
+/** Moves an agent to the successor cluster if its own was recovered from one server. */
 async function follow({ isServer, files, log }: FormationOptions, presence: Presence, nowMs: number): Promise<void> {
   const { identity } = presence;
   const heard = presence.peers.livesWithin(HEARD_MS, nowMs);
@@ -232,7 +232,7 @@ function act(
       return keepPromise(files, identity, decision.promise);
     case 'join':
       log.info(`joins cluster ${identity.clusterName} (${decision.clusterUuid})`);
-      // In one write with the uuid, so that no restart finds an empty cluster that does not say so.
+      // Write `hadJobs` together with the uuid, so that an empty cluster is known to be empty after any restart.
       return joinCluster(
         files,
         isServer ? { ...identity, hadJobs: false } : identity,
@@ -267,7 +267,7 @@ function once(run: (error: unknown) => void): (error: unknown) => void {
   };
 }
 
-/** For how long a set has been the same. */
+/** Measures how long a value has been unchanged. */
 class Settling {
   #key: string | undefined;
   #sinceMs = 0;
@@ -281,7 +281,7 @@ class Settling {
   }
 }
 
-/** What the node waits for, said as often as a person wants to read it. */
+/** Logs what the node is waiting for, at a limited rate. */
 class WaitingLines {
   readonly #log: Log;
   readonly #clock: Clock;
@@ -306,7 +306,7 @@ class WaitingLines {
   }
 }
 
-/** Notes, on an agent that runs, which servers vote by now: one look a beat, so that nobody can make it write more. */
+/** Persists the current voters on a running agent. Checks once per heartbeat, so peers cannot force more writes. */
 function watchVoters({ files, onMustStop }: FormationOptions, presence: Presence): void {
   let isLooking = false;
   look();
@@ -331,7 +331,7 @@ function watchVoters({ files, onMustStop }: FormationOptions, presence: Presence
   }
 }
 
-/** What the server of this cluster says that knows the newest membership; of several the one that spoke last. */
+/** Returns the voters according to the server with the newest membership; ties go to the latest announcement. */
 function votersHeard({ fellowServers }: Presence): readonly string[] | undefined {
   const [newest] = fellowServers.toSorted(
     (left, right) => right.here.membershipIndex - left.here.membershipIndex || right.heardMs - left.heardMs,

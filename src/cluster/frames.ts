@@ -6,7 +6,7 @@ import type { Arrival, Channel } from './transport.ts';
 
 export interface FramesOptions {
   readonly self: Addressee;
-  /** The only one of this life that seals frames. */
+  /** Each thread must have only one codec, since the codec owns the sequence numbers. */
   readonly thread: Thread;
   readonly boots: PeerBoots;
   readonly clock: Clock;
@@ -16,7 +16,7 @@ export type Opened =
   | { readonly type: 'arrival'; readonly arrival: Arrival }
   | { readonly type: 'refused'; readonly reason: EnvelopeRefusal };
 
-/** What every transport does with frames, whatever carries them: seals what this life says, opens what it hears. */
+/** Shared by all transports: wraps outgoing bodies in envelopes and validates incoming frames. */
 export class Frames {
   readonly #options: FramesOptions;
   readonly #seen = new SeenFrames();
@@ -26,7 +26,7 @@ export class Frames {
     this.#options = options;
   }
 
-  /** For the life that the peer was last heard in; `NOBODY` is every node. */
+  /** Addresses the frame to the peer's last known boot. `NOBODY` addresses every node. */
   seal(channel: Channel, to: string, body: Uint8Array): Uint8Array {
     const { self, thread, boots } = this.#options;
     const { cluster, nodeId: from, boot: fromBoot, key } = self;
@@ -46,11 +46,11 @@ export class Frames {
     const { group, from, fromBoot, body } = decoded.envelope;
     if (group !== GROUP) return { type: 'refused', reason: 'addressee' };
     if (!boots.hear(from, fromBoot)) return { type: 'refused', reason: 'boot' };
-    // Last: what is refused for another reason has no say in what counts as seen.
+    // Check this last, so that a frame rejected for another reason is not recorded as seen.
     if (!this.#seen.take(decoded.envelope, clock.monotonic())) return { type: 'refused', reason: 'replay' };
     return { type: 'arrival', arrival: { channel, from, fromBoot, body } };
   }
 }
 
-/** The one Raft group of today. */
+/** There is only one Raft group. */
 const GROUP = 0;

@@ -1,9 +1,10 @@
 /**
- * Whether the cluster of a server has had jobs. Its state knows that, but opens only after the hall has decided who may run. So
- * `node.json` keeps what the state said last, and the next start says it from its first word on.
+ * Tracks whether a server's cluster has ever had jobs. The state knows, but it opens only after discovery has decided
+ * which nodes may run. So `node.json` caches the last answer, and the next boot announces it from the start.
  *
- * The note may wrongly say "no": after a crash right after the first job, after a recovery, or if `carillon dev` has used the
- * directory. Another cluster of the same name can then start before the state is open. Both go on, and warn of the conflict.
+ * The cached value may wrongly be false: after a crash just after the first job, after a recovery, or if `carillon dev`
+ * used the directory. Another cluster with the same name can then start before the state is open. Both keep running and
+ * warn of the conflict.
  */
 import { messageOf } from '../base/errors.ts';
 import type { Log } from '../base/telemetry.ts';
@@ -14,22 +15,25 @@ export interface JobsWatch {
   readonly presence: Pick<Presence, 'identity' | 'hadJobs' | 'isStateOpen'>;
   readonly files: IdentityFiles;
   readonly log: Log;
-  /** Asks the state; undefined: it does not know yet. */
+  /** Queries the state. Returns undefined if it does not know yet. */
   readonly look: () => boolean | undefined;
 }
 
-/** Each word in the hall asks `look`, until it says yes. Call the result before the state closes: its last answer then stands. */
+/**
+ * Calls `look` for each announcement until it returns true. Call the returned function before closing the state: it
+ * freezes the last answer.
+ */
 export function watchJobs({ presence, files, log, look }: JobsWatch): () => Promise<void> {
   let known = presence.identity.hadJobs;
   let noted = Promise.resolve();
   const ask = (): boolean | undefined => {
-    // Yes is for good: after a crash the state may be behind the first job again.
+    // True is permanent, because after a crash the state may be back before the first job.
     const found = known === true ? known : look();
     if (found === undefined || found === known) return known;
     known = found;
     noted = noted
       .then(() => noteJobs(files, found))
-      // The next start tries again.
+      // The next boot tries again.
       .catch((error: unknown) => log.warn(`cannot note whether the cluster has had jobs: ${messageOf(error)}`));
     return known;
   };

@@ -1,20 +1,19 @@
 /**
- * The hall port: where the nodes of one cluster name meet, before a cluster uuid is known and after. Who hears whom says
- * `isHeard`. Nodes say here who they are; clusters form here; a second life of a node or a second cluster of the name is noticed
- * here. Like a transport it promises nothing. Twins: `memory-hall.ts`, `nats-hall.ts`.
+ * The discovery port: a best-effort broadcast channel for all nodes with the same cluster name, usable before the
+ * cluster uuid is known. Nodes use it to announce themselves, to form a cluster, and to detect duplicate nodes and
+ * clusters. Implementations: `memory-hall.ts`, `nats-hall.ts`.
  *
- * A word is an envelope on channel `alive` with cluster `NOBODY`, addressed to nobody in particular.
+ * A discovery message is an envelope on channel `alive` whose cluster and recipient are `NOBODY`.
  */
 import { decodeEnvelope, type EnvelopeRefusal, encodeEnvelope, NOBODY } from './envelope.ts';
 
 export interface Word {
-  /** nodeId of who said it. */
+  /** The sender's node ID. */
   readonly from: string;
   readonly fromBoot: number;
   readonly body: Uint8Array;
 }
 
-/** Who comes into the hall. */
 export interface Guest {
   readonly nodeId: string;
   readonly name: string;
@@ -22,8 +21,8 @@ export interface Guest {
 }
 
 /**
- * Servers hear all and are heard by all. Agents may be thousands, whose greetings would fill the network if each heard
- * each: of the others an agent hears only those that have its name or its nodeId, and cannot exist beside it.
+ * Servers hear and are heard by every node. There may be thousands of agents, so to limit traffic an agent hears only
+ * those agents that conflict with it by name or node ID.
  */
 export function isHeard(speaker: Guest, hearer: Guest): boolean {
   const isRival = speaker.name === hearer.name || speaker.nodeId === hearer.nodeId;
@@ -31,21 +30,21 @@ export function isHeard(speaker: Guest, hearer: Guest): boolean {
 }
 
 export interface Hall {
-  /** Heard by the speaker too. Dropped while the hall is unreachable. */
+  /** Broadcasts a message, to the sender too. Dropped while disconnected. */
   say(body: Uint8Array): void;
-  /** One listener. */
+  /** Accepts only one listener. */
   onWord(listener: (word: Word) => void): void;
-  /** Whether what is said now can be heard; false while NATS is away. */
+  /** False while NATS is unreachable. */
   readonly isOpen: boolean;
   close(): Promise<void>;
 }
 
-/** Who speaks in a hall, in this life. */
+/** The local node in its current boot. */
 export interface Speaker extends Guest {
   readonly boot: number;
-  /** The cluster key; empty: no proof is asked for, and none is accepted. */
+  /** The cluster key. If empty, only unsigned messages are accepted. */
   readonly key: Uint8Array;
-  /** As in `Addressee`. */
+  /** See `Addressee`. */
   readonly otherKey?: Uint8Array;
 }
 
@@ -67,9 +66,9 @@ export function sealWord({ nodeId: from, boot: fromBoot, key }: Speaker, body: U
 }
 
 /**
- * Words of earlier boots pass: a clone or a disk that was rolled back is noticed by what is said here. And words are not
- * counted: a copy of a directory would count as its original does, and must be heard. Whoever listens knows that a word
- * may be old (`presence-rules.ts`, `formation-rules.ts`).
+ * Accepts messages from earlier boots and does not check for replays. A cloned or rolled-back directory reuses boot and
+ * sequence numbers, and must be heard to be detected. Listeners allow for stale messages (`presence-rules.ts`,
+ * `formation-rules.ts`).
  */
 export function openWord(speaker: Speaker, frame: Uint8Array): HeardWord {
   const decoded = decodeEnvelope(frame, 'alive', { ...speaker, cluster: NOBODY });

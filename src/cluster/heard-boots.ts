@@ -1,12 +1,12 @@
 /**
- * The highest boot in which this server has heard each other server of its cluster, on disk: after a restart it still knows a
- * directory that was put back from an old copy, which lacks what its server has acknowledged since.
+ * Persists the highest boot seen of each other server in the cluster. Even after a restart, this server can then detect
+ * a peer whose directory was restored from an old copy and lacks entries that it has acknowledged.
  */
 import { isId } from './envelope.ts';
 import type { IdentityFiles } from './identity.ts';
 
 const FILE_NAME = 'heard-boots';
-/** More than any cluster ever had; those heard first are forgotten. */
+/** More than any real cluster has had. The oldest entries are evicted. */
 const SERVERS_MAX = 1_000;
 
 export class HeardBoots {
@@ -22,12 +22,12 @@ export class HeardBoots {
     this.#onFailed = onFailed;
   }
 
-  /** 0: never heard. */
+  /** Returns 0 for an unknown node. */
   of(nodeId: string): number {
     return this.#boots.get(nodeId) ?? 0;
   }
 
-  /** Of a server that runs: one that starts may be refused. */
+  /** Call only for running servers: a starting one may still be rejected. */
   hear(nodeId: string, boot: number): void {
     if (boot <= this.of(nodeId)) return;
     this.#boots.delete(nodeId);
@@ -47,7 +47,7 @@ export class HeardBoots {
   }
 }
 
-/** A file that cannot be read is begun anew: it only adds to what the other servers know. */
+/** An unparsable file is treated as empty, since the other servers keep the same information. */
 export async function openHeardBoots(files: IdentityFiles, onFailed: (error: unknown) => void): Promise<HeardBoots> {
   const content = await files.readFile(FILE_NAME);
   return new HeardBoots(files, new Map(content === undefined ? [] : parse(content)), onFailed);

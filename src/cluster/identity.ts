@@ -2,48 +2,45 @@ import { strict as assert } from 'node:assert';
 import { CodedError } from '../base/errors.ts';
 import { isId } from './envelope.ts';
 
-/** Who a node is: minted once with its data directory, kept in `node.json`, the boot counter raised at each start. */
+/** A node's identity. It is created with the data directory and stored in `node.json`. */
 export interface Identity {
   readonly nodeId: string;
   /** Null until the node belongs to a cluster. */
   readonly clusterUuid: string | null;
-  /** Of an agent: the clusters from which its own was recovered, the last one first; `FORMER_MAX` at most. */
+  /** Agents only: the clusters that this one was recovered from, newest first, at most `FORMER_MAX`. */
   readonly formerUuids?: readonly string[];
   /**
-   * nodeIds of the servers that vote, as far as this node was told; null: it was not. On a server those of the moment
-   * when it joined: they name it only where it has founded the cluster with the others.
+   * The voters' node IDs, or null if unknown. A server keeps the list from when it joined, which includes the server
+   * itself only if it is a founder.
    */
   readonly voters: readonly string[] | null;
-  /** What a server without a cluster has promised; null once it belongs to one. */
+  /** The bootstrap promise of a server without a cluster; null once it has joined one. */
   readonly promise: GenesisPromise | null;
-  /**
-   * This server's log has begun, and with it what it has voted and acknowledged: a directory without a log is no new one
-   * from then on.
-   */
+  /** True once this server has a Raft log. From then on, a missing log means that votes and entries were lost. */
   readonly hasLog: boolean;
-  /** Of a server: whether its cluster has had jobs (`had-jobs.ts`). Absent: not known. Earlier builds drop it. */
+  /** Servers only: whether the cluster has had jobs (`had-jobs.ts`). Absent if unknown; older builds drop it. */
   readonly hadJobs?: boolean;
   readonly clusterName: string;
   readonly nodeName: string;
-  /** 1 at the first start. Durable before anybody hears it, so no two lives of a node share one. */
+  /** Counts starts, from 1. Persisted before it is announced, so no two incarnations of a node share a value. */
   readonly boot: number;
 }
 
-/** The word of a server to found one cluster and no other (`formation.ts`). */
+/** A server's commitment to found this cluster and no other (`formation.ts`). */
 export interface GenesisPromise {
   readonly clusterUuid: string;
-  /** nodeIds, ascending. */
+  /** Node IDs, ascending. */
   readonly voters: readonly string[];
   /** The first of the voters. */
   readonly proposer: string;
 }
 
-/** More voters than anybody needs; what names more is not understood. */
+/** Longer voter lists are rejected as invalid. */
 export const VOTERS_MAX = 31;
 
 export const FORMER_MAX = 8;
 
-/** What identity needs of a data directory; `Disk` of `store/` has it. */
+/** The subset of `Disk` (in `store/`) that identity needs. */
 export interface IdentityFiles {
   readonly label: string;
   storageNames(): Promise<readonly string[]>;
@@ -54,19 +51,19 @@ export interface IdentityFiles {
 export interface IdentityWanted {
   readonly clusterName: string;
   readonly nodeName: string;
-  /** A new random nodeId: 32 hex characters. */
+  /** Returns a new random node ID of 32 hex characters. */
   readonly mint: () => string;
 }
 
 /**
- * Reads or mints the identity of a directory and begins a new boot. A directory that is another node's, another
- * cluster's, of a newer version or not understood is refused and left as it is.
+ * Reads or creates the identity of a directory and increments its boot counter. Throws, without changing the directory,
+ * if it belongs to another node or cluster, was written by a newer version, or is unreadable.
  */
 export async function openIdentity(files: IdentityFiles, wanted: IdentityWanted): Promise<Identity> {
   const content = await files.readFile(FILE_NAME);
   if (content === undefined) return saveIdentity(files, await mint(files, wanted));
   const found = parse(content, files.label);
-  // Of a start that was refused, say for its name: it belongs to no cluster, and has promised nothing to any.
+  // A directory without a cluster or promise may be renamed, for example after a start was rejected for its name.
   const isNobodys = found.clusterUuid === null && found.promise === null;
   if (!isNobodys) refuseForeign(found, wanted, files.label);
   assert(found.boot < BOOT_MAX, 'the boot counter is used up');
@@ -74,15 +71,15 @@ export async function openIdentity(files: IdentityFiles, wanted: IdentityWanted)
   return saveIdentity(files, { ...found, clusterName, nodeName, boot: found.boot + 1 });
 }
 
-/** As it is, without a start; undefined: there is none. */
+/** Reads the identity without incrementing the boot counter. Returns undefined if there is none. */
 export async function readIdentity(files: IdentityFiles): Promise<Identity | undefined> {
   const content = await files.readFile(FILE_NAME);
   return content && parse(content, files.label);
 }
 
 /**
- * Joins a node to its cluster, once and for all; called again it notes other voters. Uuid and voters become durable in
- * one step, and a promise is settled with it.
+ * Binds a node to its cluster permanently; later calls only update the voters. One atomic write stores the uuid and
+ * voters and clears the promise.
  */
 export function joinCluster(
   files: IdentityFiles,
@@ -98,29 +95,29 @@ export function joinCluster(
   return saveIdentity(files, { ...identity, clusterUuid, voters: sorted, promise: null });
 }
 
-/** Makes a promise durable. It must be said to nobody before. */
+/** Persists a promise. It must not be announced before this resolves. */
 export function keepPromise(files: IdentityFiles, identity: Identity, promise: GenesisPromise): Promise<Identity> {
   assert(isPromise(promise), `not a promise: ${JSON.stringify(promise)}`);
   assert(identity.clusterUuid === null, `node ${identity.nodeId} already belongs to cluster ${identity.clusterUuid}`);
   const { promise: current } = identity;
-  // Promises go to lower proposers only: that is what makes an old word as good as a new one (formation-rules.ts).
+  // Promises only move to lower proposers, which is why stale announcements are safe (`formation-rules.ts`).
   assert(current === null || promise.proposer <= current.proposer, `node ${identity.nodeId} promised to a lower one`);
   return saveIdentity(files, { ...identity, promise });
 }
 
-/** Once there is a log, and before anybody relies on a vote or an entry in it. */
+/** Call once the log exists, and before any node relies on a vote or entry in it. */
 export async function noteLog(files: IdentityFiles, identity: Identity): Promise<Identity> {
   return identity.hasLog ? identity : saveIdentity(files, { ...identity, hasLog: true });
 }
 
-/** Of a server that runs. It reads the file again, since `noteLog` has written it after the hall got its identity. */
+/** Rereads the file first, because `markHasLog` may have changed it since discovery got its copy. */
 export async function noteJobs(files: IdentityFiles, hadJobs: boolean): Promise<void> {
   const identity = await readIdentity(files);
   assert(identity !== undefined, `${files.label} has no ${FILE_NAME}`);
   await saveIdentity(files, { ...identity, hadJobs });
 }
 
-/** Whether a value from a file or a wire is a list of voters: some nodeIds, ascending. */
+/** Validates a voter list from a file or the network: non-empty, valid node IDs, ascending. */
 export function areVoters(value: unknown): value is readonly string[] {
   if (!Array.isArray(value) || value.length === 0 || value.length > VOTERS_MAX) return false;
   return value.every((id, at) => typeof id === 'string' && isId(id) && (at === 0 || value[at - 1] < id));
@@ -133,7 +130,7 @@ export function isPromise(value: unknown): value is GenesisPromise {
 }
 
 const FILE_NAME = 'node.json';
-/** 2 has `voters` and `promise`. A program that does not know of the promise would break it, hence the number. */
+/** Format 2 adds `voters` and `promise`. Builds that would ignore a promise must not open it. */
 const FORMAT = 2;
 const FORMAT_MIN = 1;
 const BOOT_MAX = 0xffff_ffff;
@@ -141,7 +138,7 @@ const BOOT_MAX = 0xffff_ffff;
 async function mint(files: IdentityFiles, { clusterName, nodeName, mint }: IdentityWanted): Promise<Identity> {
   const storages = await files.storageNames();
   if (storages.length > 0) {
-    // A new nodeId over an old log would vote twice: once as each.
+    // A new node ID with an old log would vote twice, once under each ID.
     throw unusable(`${files.label} has data (${storages.join(', ')}) but no ${FILE_NAME}`, 'Restore the file');
   }
   const nodeId = mint();
@@ -149,7 +146,6 @@ async function mint(files: IdentityFiles, { clusterName, nodeName, mint }: Ident
   return { nodeId, clusterUuid: null, voters: null, promise: null, hasLog: false, clusterName, nodeName, boot: 1 };
 }
 
-/** As it is, durably. */
 export async function saveIdentity(files: IdentityFiles, identity: Identity): Promise<Identity> {
   const { nodeId, clusterUuid, formerUuids, voters, promise, hasLog, hadJobs, clusterName, nodeName, boot } = identity;
   const cluster = { clusterUuid, formerUuids, voters, promise, hasLog, hadJobs, clusterName };
@@ -201,7 +197,7 @@ function parseObject(content: Uint8Array): Record<string, unknown> | undefined {
     const value: unknown = JSON.parse(new TextDecoder().decode(content));
     return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined;
   } catch {
-    // What does not parse is refused by the caller, with the name of the file.
+    // The caller reports the error with the file name.
     return undefined;
   }
 }

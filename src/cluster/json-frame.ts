@@ -1,7 +1,4 @@
-/**
- * Messages between nodes that are plain data, as a version byte and JSON; a `bytes` field at the top may be binary.
- * What cannot be read is undefined.
- */
+/** Encodes plain-data messages between nodes as a version byte and JSON. A top-level `bytes` field may be binary. */
 
 const VERSION = 1;
 
@@ -11,7 +8,7 @@ export function encodeFrame(message: { readonly type: string; readonly bytes?: U
   return Buffer.concat([Buffer.from([VERSION]), Buffer.from(JSON.stringify(plain), 'utf8')]);
 }
 
-/** The sender is one of us (the envelope says so), so the shape is trusted once version and syntax are right. */
+/** Returns undefined for a wrong version or invalid JSON. The shape is not validated: the sender is a cluster node. */
 export function decodeFrame(body: Uint8Array): unknown {
   if (body[0] !== VERSION) return undefined;
   const buffer = Buffer.from(body.buffer, body.byteOffset + 1, body.byteLength - 1);
@@ -20,7 +17,7 @@ export function decodeFrame(body: Uint8Array): unknown {
     if (typeof message?.bytes === 'string') message.bytes = new Uint8Array(Buffer.from(message.bytes, 'base64'));
     return message;
   } catch {
-    // A damaged frame is a lost one.
+    // Treat a corrupted frame as lost.
     return undefined;
   }
 }

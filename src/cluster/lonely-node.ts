@@ -1,6 +1,7 @@
 /**
- * Where two servers of NATS have lost each other, the nodes at one of them hear no leader, though a third server reaches all. So a
- * node that has had no leader for a while tries another server, and waits twice as long each time: mostly nobody leads.
+ * Decides when a node without a leader should switch NATS servers. If two NATS servers lose their route, nodes on one
+ * of them cannot hear the leader, although a third server reaches both. The wait doubles with each switch, because
+ * usually there really is no leader.
  */
 const FIRST_MS = 8_000;
 const MS_MAX = 5 * 60_000;
@@ -9,7 +10,7 @@ export class LonelyNode {
   #sinceMs: number | null = null;
   #waitMs = FIRST_MS;
 
-  /** Whether the node should try another server of NATS now. Times are monotonic. */
+  /** Returns true if the node should try another NATS server now. `nowMs` is monotonic. */
   shouldMove(hasLeader: boolean, nowMs: number): boolean {
     if (hasLeader) {
       this.#sinceMs = null;

@@ -1,6 +1,6 @@
 /**
- * One connection of a node to NATS, kept up for ever. What is published while it is away is dropped here: the client
- * would keep it without a word, and discard it at its next dial or send it late. Subscriptions outlive the connection.
+ * A NATS connection that reconnects indefinitely and keeps its subscriptions. Messages published while disconnected are
+ * dropped here, because the client library would silently buffer them and then discard them or send them late.
  */
 import {
   type NatsConnection as Client,
@@ -22,23 +22,23 @@ import { SendWindow } from './send-window.ts';
 export interface NatsConnectionOptions {
   readonly door: NatsDoor;
   readonly nodeName: string;
-  /** What it is for, in one word; NATS shows `nodeName/purpose`. */
+  /** One word. NATS shows the connection as `nodeName/purpose`. */
   readonly purpose: string;
   readonly clock: Clock;
   readonly log: Log;
   readonly metrics: Metrics;
-  /** Hears why NATS is away; null: it is there again. */
+  /** Called with the reason why NATS is unreachable, and with null once it is connected. */
   readonly onProblem?: (problem: string | null) => void;
 }
 
-/** Returns at once; the first connection may come at any time. */
+/** Returns immediately and connects in the background. */
 export function openNatsConnection(options: NatsConnectionOptions): NatsConnection {
   return new NatsConnection(options);
 }
 
 /**
- * What NATS must carry in one piece. An entry of the log has up to 512 KiB: one that fits into no frame would never be
- * agreed on, and nothing behind it either.
+ * The smallest usable `max_payload`. A log entry can be 512 KiB, and one that does not fit in a frame would block the
+ * log forever.
  */
 export const PAYLOAD_BYTES_MIN = 640 * 1024;
 
@@ -47,7 +47,7 @@ const NOT_YET = 'it has not been reached yet';
 const MOVE_MS = 5_000;
 const CLOSE_MS = 500;
 const LINES_PER_MINUTE = 6;
-/** Unread by the server: many snapshot chunks, and far less than a process has to spare. */
+/** Limit on bytes that the server has not read yet: enough for many snapshot chunks, but little memory. */
 const WINDOW = { bytesMax: 16 * 1024 * 1024, markEveryBytes: 256 * 1024 };
 
 export class NatsConnection {
@@ -59,7 +59,7 @@ export class NatsConnection {
   #status: 'connected' | 'away' = 'away';
   readonly #closing = new AbortController();
   readonly #busy = new BusyServers();
-  /** Why a client is given up. */
+  /** Why the current client was closed. */
   #fault = '';
   #problem: string | null = null;
   #retry: Timer | undefined;
@@ -72,7 +72,7 @@ export class NatsConnection {
     this.#log = rateLimited(log.with({ connection: purpose }), clock, LINES_PER_MINUTE);
     this.#gauge();
     this.#setProblem(NOT_YET);
-    // At 0, so that the first lost frame is a rise.
+    // Initialise to 0 so that `increase()` sees the first dropped frame.
     for (const reason of ['away', 'congested']) options.metrics.count('carillon_unsent_frames_total', { reason }, 0);
     options.metrics.count('carillon_oversized_frames_total', {}, 0);
     this.#dial();
@@ -82,12 +82,12 @@ export class NatsConnection {
     return this.#status;
   }
 
-  /** `host:port` of the NATS server at the other end; undefined while it is away. */
+  /** `host:port` of the connected NATS server; undefined while disconnected. */
   get server(): string | undefined {
     return this.#status === 'connected' ? this.#client?.getServer() : undefined;
   }
 
-  /** Goes on at another server of NATS, if there is one. */
+  /** Reconnects to another NATS server, if there is one. */
   tryOther(): void {
     const { server } = this;
     if (server === undefined || this.#move !== undefined) return;
@@ -104,10 +104,12 @@ export class NatsConnection {
     return this.#closing.signal.aborted;
   }
 
-  /** With `reply`, NATS answers there with status 503 if nobody listens. Dropped and counted if it cannot leave now. */
+  /**
+   * Drops and counts a message that cannot be sent now. If there is no subscriber, NATS sends status 503 to `reply`.
+   */
   publish(subject: string, payload: Uint8Array, reply?: string): void {
     const client = this.#client;
-    // Gone during a dial, which may begin a moment before the status says that the connection broke.
+    // `info` is undefined during a reconnect, which can start just before the disconnect event arrives.
     const info = client?.info;
     if (client === undefined || info === undefined || this.#status === 'away') return this.#drop('away');
     if (payload.byteLength > info.max_payload)
@@ -120,7 +122,7 @@ export class NatsConnection {
     if (this.#window.mark()) this.#confirmMark(client);
   }
 
-  /** Until the returned function is called. */
+  /** Returns a function that unsubscribes. */
   subscribe(subject: string, listener: (message: Msg) => void): () => void {
     const interest = new Interest({ subject, listener, clock: this.#options.clock, log: this.#log });
     this.#interests.add(interest);
@@ -131,13 +133,13 @@ export class NatsConnection {
     };
   }
 
-  /** Resolves once the server has read all that was published, and all that it had for us before has arrived. */
+  /** Resolves once the server has read everything published so far, and its earlier messages have arrived. */
   flush(): Promise<void> {
     if (this.#client === undefined || this.#status === 'away') return Promise.reject(new Error('NATS is away'));
     return this.#client.flush();
   }
 
-  /** What was published has left then, if the server reads. */
+  /** Flushes first, waiting at most `CLOSE_MS`. */
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#closing.abort();
@@ -153,7 +155,7 @@ export class NatsConnection {
 
   #dial(): void {
     const { door, nodeName, purpose } = this.#options;
-    // Not in this turn: bad credentials throw at once.
+    // Dial inside the promise chain, because malformed credentials throw synchronously.
     Promise.resolve()
       .then(() => dialNats(door, `${nodeName}/${purpose}`, this.#closing.signal, this.#busy, this.#onDialFailed))
       .then(
@@ -168,7 +170,6 @@ export class NatsConnection {
 
   #take(client: Client): void {
     if (this.#isClosed) {
-      // Nobody waits for it any more.
       void client.close();
       return;
     }
@@ -182,7 +183,7 @@ export class NatsConnection {
     if (this.#isClosed) return;
     const { clock, door } = this.#options;
     this.#log.warn('NATS cannot be reached', { servers: door.servers.join(','), error: messageOf(error) });
-    // A server that was dialled has its own reason by now.
+    // Keep the more specific reason from a failed dial, if there is one.
     if (this.#problem === null || this.#problem === NOT_YET) this.#setProblem(whyUnreached(error));
     this.#retry = clock.after(REDIAL_MS, () => this.#dial());
   }
@@ -191,7 +192,7 @@ export class NatsConnection {
     this.#fault = 'the client ended';
     for await (const status of client.status()) this.#onClientStatus(client, status);
     if (this.#isClosed) return;
-    // By itself the client gives up for good only when it cannot even say who it is. A new one takes over.
+    // The client gives up permanently only if it cannot produce its credentials. Replace it with a new one.
     this.#client = undefined;
     this.#setStatus('away');
     this.#failed(this.#fault);
@@ -218,7 +219,7 @@ export class NatsConnection {
       case 'ldm':
         return this.#log.info('this NATS server is about to stop', { server: status.server });
       default:
-      // The client's own housekeeping.
+      // Other events are internal to the client.
     }
   }
 
@@ -258,7 +259,7 @@ export class NatsConnection {
     client.flush().then(
       () => this.#window.confirm(),
       () => {
-        // The connection broke; the next one begins with an empty window.
+        // The connection broke; reconnecting resets the window.
       },
     );
   }
@@ -268,7 +269,7 @@ export class NatsConnection {
     const timeout = new Promise<void>((resolve) => {
       timer = this.#options.clock.after(CLOSE_MS, resolve);
     });
-    // A broken connection has nothing left to wait for.
+    // If the connection is broken, there is nothing to flush.
     await Promise.race([client.flush().catch(() => {}), timeout]);
     timer?.cancel();
   }
@@ -295,8 +296,8 @@ interface InterestOptions {
 }
 
 /**
- * A subscription that is wanted for as long as it is not ended, whatever becomes of connections. The client forgets
- * one that the server denies; here it is asked for again, since an operator may mend the permissions meanwhile.
+ * A subscription that survives reconnects and client replacement. The client library drops a subscription that the
+ * server denies; this class retries it, since an operator may fix the permissions.
  */
 class Interest {
   readonly #options: InterestOptions;
@@ -332,7 +333,8 @@ class Interest {
     try {
       this.#options.listener(message);
     } catch (error) {
-      // Our own bug must end the process. Thrown here, it would only end the client's reading, and leave a deaf node.
+      // A listener bug must crash the process. Throwing here would only stop the client's read loop and leave the node
+      // deaf.
       queueMicrotask(() => {
         throw error;
       });

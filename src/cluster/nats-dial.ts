@@ -1,4 +1,6 @@
-/** The library's `connect`, with its faults mended that cost a node its connection, its memory or its life. */
+/**
+ * Replaces the NATS library's `connect`, working around bugs that lose connections, leak memory or crash the process.
+ */
 import { once } from 'node:events';
 import { createConnection, type Socket } from 'node:net';
 import { type SecureContextOptions, TLSSocket } from 'node:tls';
@@ -19,8 +21,8 @@ import { resolveHost } from './nats-names.ts';
 import { BusyServers } from './redial.ts';
 
 /**
- * `name` is what NATS shows for the connection. A dial that `signal` ends leaves nothing behind; it may never settle. Who dials
- * again and again hands in the same `busy`. `onFailed` hears why a server was not reached, as long as the connection lives.
+ * `name` is the connection name that NATS shows. An aborted dial releases its resources, but may never settle. Pass the
+ * same `busy` to repeated dials. `onFailed` reports each failed dial for the lifetime of the connection.
  */
 export async function dialNats(
   door: NatsDoor,
@@ -31,21 +33,21 @@ export async function dialNats(
 ): Promise<NatsConnection> {
   signal?.throwIfAborted();
   setTransportFactory({ factory: () => new MortalTransport(), dnsResolveFn: resolveHost });
-  // What its `connect` does; the types keep its constructor private.
+  // Same as the library's `connect`, but its types make the constructor private.
   const client: NatsConnectionImpl = Reflect.construct(NatsConnectionImpl, [clientOptions(door, name, busy)]);
   const protocol = new Protocol(client.options, client);
   protocol.busy = busy;
   protocol.onFailed = onFailed;
   client.protocol = protocol;
-  // It only starts and cancels them.
+  // The library calls only `start` and `cancel`.
   protocol.heartbeats = new Pings(protocol) as unknown as ProtocolHandler['heartbeats'];
-  // Before its first socket it has none to close, and throws.
+  // `close` throws if no socket has been opened yet.
   const giveUp = (): void => void protocol.close().catch(() => {});
   signal?.addEventListener('abort', giveUp);
   await protocol.dialLoop().finally(() => signal?.removeEventListener('abort', giveUp));
   protocol.hasConnected = true;
-  // The library forgets for good every server that did not answer before the first one that did. One that NATS has told of
-  // since would be forgotten with its word.
+  // The library permanently drops servers that failed before the first successful dial, so add them back. If NATS has
+  // gossiped one since, mark it as configured, or it would be dropped again when the gossip changes.
   const pool = protocol.servers.getServers();
   for (const server of door.servers) {
     const known = pool.find(({ src }) => src === server);
@@ -56,13 +58,13 @@ export async function dialNats(
 }
 
 /**
- * Asks each second whether the server is still there, in place of the library's own. Each question wakes this thread twice, and
- * the server: so one that was heard meanwhile is not asked, and one that another connection of this thread hears is asked less
- * often, since only this connection's way there can be broken then.
+ * Replaces the library's heartbeats with a check every second that sends fewer pings, since each ping wakes this thread
+ * twice and the server once. There is no ping if data has arrived since the last check. Pings are less frequent if
+ * another connection on this thread is receiving from the same server, because then only this socket can be broken.
  */
 class Pings {
   readonly #protocol: ProtocolHandler;
-  /** The socket keeps the process alive, if that is wanted. */
+  /** Only the socket should keep the process alive. */
   readonly #clock = new SystemClock({ unref: true });
   #timer: Timer | undefined;
   #heardBytes = 0;
@@ -73,7 +75,7 @@ class Pings {
     this.#protocol = protocol;
   }
 
-  /** With each new socket. */
+  /** Called for each new socket. */
   start(): void {
     this.cancel();
     this.#later();
@@ -103,7 +105,7 @@ class Pings {
         this.#unanswered = 0;
       },
       () => {
-        // The connection broke meanwhile: the next one starts anew.
+        // The connection broke; `start` resets the count.
       },
     );
   }
@@ -126,10 +128,10 @@ class Pings {
   }
 }
 
-/** By its address, which connection of this thread has heard a server last, and when by the monotonic clock. */
+/** For each server address: which connection on this thread last received data from it, and when (monotonic). */
 const lastHeard = new Map<string, { readonly by: Pings; readonly atMs: number }>();
 
-/** A server that stands still is given up when two pings are unanswered at the third: 3 to 4 s after its last word. */
+/** A stalled server is dropped if two pings are unanswered when the third is due: 3 to 4 s after its last data. */
 const PING_MS = 1_000;
 const PING_LOOSE_MS = 100;
 const PINGS_OUT_MAX = 2;
@@ -140,7 +142,7 @@ class Protocol extends ProtocolHandler {
   onFailed: (server: string, error: unknown) => void = () => {};
   hasConnected = false;
 
-  /** The library's own, closed while it asks where a server is, dials it all the same and stays for good. */
+  /** If closed during a DNS lookup, the library would still dial and leave the connection open. */
   override async dial(server: Parameters<ProtocolHandler['dial']>[0]): Promise<void> {
     if (this.isClosed()) throw new Error('closed');
     const beganMs = performance.now();
@@ -151,12 +153,13 @@ class Protocol extends ProtocolHandler {
       if (transport instanceof MortalTransport) transport.readBy((bytes) => this.#read(transport, bytes));
     } catch (error) {
       const nowMs = performance.now();
-      // Whoever says no at once has the time to be asked again.
+      // A server that rejects quickly is not overloaded.
       const isBusy =
         nowMs - beganMs >= SLOW_MS && this.transport instanceof MortalTransport && this.transport.isAnswered;
       if (isBusy) this.busy?.failed(this.servers.getCurrentServer().listen, nowMs);
       const { tls } = this.options;
-      // The servers of a cluster have the same users, and each tells of the others before it refuses: the library never tires of them.
+      // Stop on bad credentials. All servers have the same users and gossip each other before rejecting, so the library
+      // would cycle through them forever.
       if (!this.hasConnected && error instanceof AuthorizationError) this.abortReconnect = true;
       if (!tls || tls.handshakeFirst === false || !isFirstWordLate(error)) {
         const fault = this.transport instanceof MortalTransport ? this.transport.explain(error) : error;
@@ -168,7 +171,7 @@ class Protocol extends ProtocolHandler {
     }
   }
 
-  /** What follows a part that cannot be read makes no sense either: a new connection begins anew. */
+  /** After a parse error the rest of the stream is unusable, so reconnect. */
   #read(transport: MortalTransport, bytes: Uint8Array): void {
     try {
       this.parser.parse(bytes);
@@ -179,9 +182,8 @@ class Protocol extends ProtocolHandler {
   }
 
   /**
-   * Where a server hangs up during a dial, the library's own goes on waiting for its answer, forgets why, and keeps
-   * something in memory for each such dial until one succeeds. It also goes on with the pings of a connection that is gone,
-   * and gives up the next dial for them.
+   * If the server hangs up during a dial, the library keeps waiting for its reply, loses the error, and leaks memory
+   * until a dial succeeds. It also keeps the old connection's pings running, which then abort the next dial.
    */
   override disconnected(error?: Error): Promise<void> {
     if (this.connectError === undefined) {
@@ -192,19 +194,19 @@ class Protocol extends ProtocolHandler {
     return Promise.resolve();
   }
 
-  /** The library's own leaves those waiting for ever who wait for a flush. */
+  /** The library leaves pending flushes unsettled forever. */
   override async close(error?: Error): Promise<void> {
     try {
       await super.close(error);
     } finally {
-      // Before its first socket it throws and does not come to this. It may wait for its turn at a busy server until then.
+      // Without a socket, the library throws before it cancels the delay for a busy server.
       this.dialDelay?.cancel();
     }
     this.resetOutbound();
   }
 }
 
-/** Most servers of NATS say who they are at once. Rejects where the connection breaks. */
+/** Most NATS servers send INFO immediately. Rejects if the connection breaks. */
 async function isSilent(socket: Socket): Promise<boolean> {
   const signal = AbortSignal.timeout(SILENT_MS);
   try {
@@ -218,25 +220,25 @@ async function isSilent(socket: Socket): Promise<boolean> {
 
 const SILENT_MS = 500;
 
-/** The server was not silent but slow: its first word came where the answer to the handshake was expected. */
+/** The server was slow rather than TLS-first: its INFO arrived in place of the handshake reply. */
 function isFirstWordLate(error: unknown): boolean {
   return error instanceof Error && 'code' in error && error.code === 'ERR_SSL_WRONG_VERSION_NUMBER';
 }
 
-/** Less than NATS gives a client to prove who it is. */
+/** Shorter than the NATS authentication timeout. */
 const SLOW_MS = 1_000;
 
 class MortalTransport extends NodeTransport {
-  /** A server is there, and has said who it is. */
+  /** True once the server has sent INFO. */
   isAnswered = false;
 
-  /** A server that has as many clients as it may says so and hangs up, before anybody can read it. */
+  /** A server at its connection limit sends an error and hangs up before the error can be read. */
   explain(error: unknown): unknown {
     if (!this.isAnswered || !(error instanceof Error && /EPIPE|ECONNRESET/.test(error.message))) return error;
     return new Error(`${error.message} after its greeting: its max_connections may be too low`, { cause: error });
   }
 
-  /** The library's own keeps the socket to itself until it is connected: where nobody answers, that is for minutes. */
+  /** The library does not expose the socket until it connects, which can take minutes if the host does not answer. */
   override dial({ hostname, port }: { readonly hostname: string; readonly port: number }): Promise<Socket> {
     const socket = createConnection(port, hostname);
     socket.setNoDelay(true);
@@ -251,8 +253,8 @@ class MortalTransport extends NodeTransport {
   }
 
   /**
-   * The library's own takes TLS wherever it is offered, and then trusts only whom the machine trusts. It also waits for the
-   * server's first word, while a server with `handshake_first` waits for the handshake.
+   * The library upgrades to TLS whenever it is offered, and then accepts only the default CAs. It also waits for INFO,
+   * which deadlocks with a `handshake_first` server.
    */
   override async peekInfo(): Promise<ServerInfo> {
     const { tls } = this.options;
@@ -262,12 +264,12 @@ class MortalTransport extends NodeTransport {
     return this.options.tls === undefined ? { ...info, tls_available: false } : info;
   }
 
-  /** The library's own trusts nobody but the authorities that Node brings, unless it is given others. */
+  /** By default the library trusts only Node's bundled CAs, not the system's. */
   override async loadClientCerts(): Promise<SecureContextOptions> {
     return { ca: trustedAuthorities().certificates, ...(await super.loadClientCerts()) };
   }
 
-  /** The library's own does not listen while it reads certificates: a connection that broke then ended the process. */
+  /** The library has no error listener while it reads certificates, so a broken connection would crash the process. */
   override startTLS(): Promise<TLSSocket> {
     const { socket } = this;
     if (socket instanceof TLSSocket) return Promise.resolve(socket);
@@ -275,24 +277,24 @@ class MortalTransport extends NodeTransport {
     return Promise.race([super.startTLS(), broken]);
   }
 
-  /** The library's own reads through an iterator, whose promises take a fifth of the processor time of a small frame. */
+  /** Bypasses the library's async iterator, whose promises take a fifth of the CPU time for a small frame. */
   readBy(read: (bytes: Uint8Array) => void): void {
     if (this.isClosed) return;
     this.socket.removeAllListeners('data');
     this.socket.on('data', read);
   }
 
-  /** The library's own makes a promise of each write, and nobody waits for it. A write that fails closes the socket. */
+  /** The library creates an unused promise for each write. A failed write closes the socket anyway. */
   override send(frame: Uint8Array): void {
     if (!this.isClosed) this.socket.write(frame);
   }
 
-  /** The library's own waits until all has left. A server that stands still never lets it, and no other one is dialled. */
+  /** The library waits for the socket to drain, so a stalled server would prevent failover. */
   override disconnect(): void {
     void this.close();
   }
 
-  /** The library's own forgets the socket of a dial that was given up, and leaves it open. */
+  /** The library leaks the socket of an abandoned dial. */
   override async close(error?: Error): Promise<void> {
     if (this.connected) await super.close(error);
     else this.discard();

@@ -5,29 +5,29 @@ import { type ConnectionOptions, credsAuthenticator, type Server, usernamePasswo
 import { decodeText } from '../base/text.ts';
 import { BusyServers, RedialDelay } from './redial.ts';
 
-/** Where NATS is and how to get in: plain data, so that it can be handed to another thread. */
+/** NATS addresses and credentials. Plain data, so that it can be passed to another thread. */
 export interface NatsDoor {
-  /** `host:port` of every server of the NATS cluster that is known; the client learns of the others. */
+  /** `host:port` of each configured server. The client discovers the others. */
   readonly servers: readonly string[];
   readonly user?: string;
   readonly password?: string;
-  /** Where the password came from, if from a file: it is read again at each dial, so that a renewed one is taken. */
+  /** The file that the password came from. Reread at each dial, to pick up a rotated password. */
   readonly passwordFile?: string;
   readonly token?: string;
   /** The content of a credentials file. */
   readonly creds?: Uint8Array;
-  /** That file, read again like the one of the password. */
+  /** The path of the credentials file. Reread at each dial. */
   readonly credsFile?: string;
-  /** Present: no connection without TLS. PEM files, read at each dial, so that renewed ones are taken. */
+  /** If present, TLS is required. The PEM files are reread at each dial, to pick up renewed certificates. */
   readonly tls?: {
-    /** Who signed the server's certificate; absent: those that the machine trusts. */
+    /** The CA of the server's certificate. Default: the system's CAs. */
     readonly caFile?: string;
     readonly certFile?: string;
     readonly keyFile?: string;
   };
 }
 
-/** Options of the client that keep one connection up for ever. `name` is what NATS shows for it. */
+/** Returns client options that reconnect indefinitely. `name` is the connection name that NATS shows. */
 export function clientOptions(door: NatsDoor, name: string, busy = new BusyServers()): ConnectionOptions {
   const { servers, user, password = '', passwordFile, token, creds, credsFile, tls } = door;
   const redial = new RedialDelay();
@@ -36,11 +36,11 @@ export function clientOptions(door: NatsDoor, name: string, busy = new BusyServe
     servers: [...servers],
     name,
     timeout: DIAL_MS,
-    // Wrong credentials may become right: an operator mends them while the node waits.
+    // Keep retrying: an operator may fix the credentials.
     ignoreAuthErrorAbort: true,
     maxReconnectAttempts: -1,
     reconnectDelayHandler: () => redial.next(Date.now(), performance.now()),
-    // The one that was just lost comes last: where it stands still, finding that out again takes as long as a dial may.
+    // Try the server that was just lost last: if it is stalled, dialling it costs a full timeout.
     reconnectToServer(known) {
       const nowMs = performance.now();
       const waitMs = ({ listen }: Server): number => busy.waitMs(listen, nowMs);
@@ -56,7 +56,7 @@ export function clientOptions(door: NatsDoor, name: string, busy = new BusyServe
   };
 }
 
-/** Undefined where there is no such text now. A pipe has none: it was read at the start, and would hold up the node. */
+/** Returns undefined unless the path is a readable regular file. A pipe was consumed at start-up and would block. */
 function textIn(path: string | undefined): string | undefined {
   try {
     return path !== undefined && statSync(path).isFile() ? decodeText(readFileSync(path), path) : undefined;
@@ -70,8 +70,9 @@ function bytesOf(text: string | undefined): Uint8Array | undefined {
 }
 
 /**
- * By the wall clock; one that was set back since would keep the node away from this server for as long. One that only NATS
- * tells of may be out of reach, as inside of a network of containers: it waits until all others have been dialled just now.
+ * Returns the wall time of the last dial. A time in the future (the clock was set back) counts as never. A gossiped
+ * server that never connected may be unreachable, for example inside a container network, so it is tried only when all
+ * others have just been dialled.
  */
 function triedMs({ lastConnect, gossiped, didConnect }: Server): number {
   const now = Date.now();
@@ -80,9 +81,9 @@ function triedMs({ lastConnect, gossiped, didConnect }: Server): number {
 }
 
 /**
- * The client gives Node no name for a server that it dials by address. Node then checks the certificate for the address, and up to
- * Node 24 for `localhost`. The address may be one that was given, or that the cluster of NATS told of: a certificate for any server
- * that was given is right.
+ * When dialling an IP address, the client passes no server name, so Node checks the certificate against the address (up
+ * to Node 24, against `localhost`). The address may have been gossiped, so accept a certificate for any configured
+ * server.
  */
 function tlsOptions(
   tls: NonNullable<NatsDoor['tls']>,
@@ -94,7 +95,7 @@ function tlsOptions(
     if (error === undefined || (host !== 'localhost' && isIP(host) === 0)) return error;
     return given.some((name) => checkServerIdentity(name, certificate) === undefined) ? undefined : error;
   };
-  // It hands its options on to Node, though its types know only some of them.
+  // The client passes all options on to Node, although its types list only some.
   return { ...tls, ...{ checkServerIdentity: check } };
 }
 

@@ -7,11 +7,11 @@ import { noteRefused, type RefusedFramesOptions } from './refused-frames.ts';
 export interface NatsHallOptions extends RefusedFramesOptions {
   readonly speaker: Speaker;
   readonly clusterName: string;
-  /** Stays open when the hall closes. */
+  /** The caller closes it. */
   readonly connection: NatsConnection;
 }
 
-/** The hall over NATS. */
+/** The discovery port over NATS. */
 export function openNatsHall(options: NatsHallOptions): Hall {
   const { speaker, clusterName, connection } = options;
   const subjects = new Subjects(clusterName);

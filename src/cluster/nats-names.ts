@@ -1,21 +1,21 @@
 /**
- * Where the servers of NATS are. A name that no name server knows can take a lookup many seconds, and a process has few threads for
- * lookups: dials that each ask anew would leave none for the names that are known. So each name is asked for once at a time, and an
- * answer that comes too late for its dial serves the next ones.
+ * Resolves the host names of NATS servers. A failing DNS lookup can take many seconds and the lookup thread pool is
+ * small, so repeated dials could starve other lookups. Each name therefore has at most one lookup in flight, and a
+ * result that arrives too late for its dial is cached for the next ones.
  */
 import { nodeResolveHost } from 'nats/lib/node_transport.js';
 import { DIAL_MS } from './nats-door.ts';
 
 interface Lookup {
   readonly found: Promise<string[]>;
-  /** A dial has given it up. */
+  /** A dial has timed out waiting for this lookup. */
   isLate: boolean;
 }
 
 const KEEP_MS = 30_000;
 const lookups = new Map<string, Lookup>();
 
-/** Rejects once a dial has waited long enough. */
+/** Rejects after `DIAL_MS`. */
 export async function resolveHost(name: string): Promise<string[]> {
   const lookup = lookups.get(name) ?? startLookup(name);
   let timer: NodeJS.Timeout | undefined;

@@ -1,6 +1,6 @@
 import { messageOf } from '../base/errors.ts';
 
-/** Why a server of NATS was not reached, in words that name the cause where it is known. */
+/** Describes a failed NATS dial, adding the likely cause if the error is a known one. */
 export function whyUnreached(error: unknown): string {
   const text = messageOf(error).replace(/^connection refused: /, '');
   const known = REASONS.find(([sign]) => sign.test(text));

@@ -1,6 +1,6 @@
 /**
- * The transport over NATS. Raft frames carry a reply subject that ends in the peer's nodeId: where nobody listens for
- * the peer, NATS answers there with status 503, which is the hint of `onUnreachable`.
+ * The transport over NATS. Raft frames carry a reply subject that ends in the peer's node ID. If the peer is not
+ * subscribed, NATS replies there with status 503, which triggers `onUnreachable`.
  */
 import { strict as assert } from 'node:assert';
 import { createInbox, type Msg } from 'nats';
@@ -14,16 +14,16 @@ import { noteRefused, type RefusedFramesOptions } from './refused-frames.ts';
 import type { Arrival, Channel, Transport } from './transport.ts';
 
 export interface NatsTransportOptions extends RefusedFramesOptions {
-  /** This life of the node, and its cluster: uuid and key. */
+  /** This node's ID and boot, and the cluster's uuid and key. */
   readonly self: Addressee;
   readonly clusterName: string;
-  /** Where it lives: one transport per thread. Default `main`. */
+  /** There is one transport per thread. Default: `main`. */
   readonly thread?: Thread;
-  /** On other channels this transport only sends. */
+  /** The channels to subscribe to. Other channels are send-only. */
   readonly hears: readonly Exclude<Channel, 'alive'>[];
-  /** Which connection carries a channel, both ways. They stay open when the transport closes. */
+  /** Returns the connection that carries a channel in both directions. The caller closes the connections. */
   readonly connectionOf: (channel: Channel) => NatsConnection;
-  /** Shared with what else hears peers on this thread. */
+  /** May be shared with other receivers on this thread. */
   readonly boots?: PeerBoots;
 }
 
@@ -38,9 +38,9 @@ class NatsTransport implements Transport {
   readonly #refuse: ReturnType<typeof noteRefused>;
   readonly #subscriptions: (() => void)[] = [];
   #listener: ((arrival: Arrival) => void) | undefined;
-  /** Where NATS tells that nobody listens; undefined while nobody wants to know. */
+  /** Reply inbox for "no responders" on Raft frames; undefined until `onUnreachable` is called. */
   #inbox: string | undefined;
-  /** Made for the first order, since only their sender wants to know. */
+  /** Created on first use, since only the node that dispatches attempts needs it. */
   #unheard: UnheardFrames | undefined;
   #isClosed = false;
 
@@ -111,12 +111,12 @@ class NatsTransport implements Transport {
   }
 }
 
-/** The word of NATS comes within milliseconds: by then few runs have sent so many orders more. */
+/** "No responders" arrives within milliseconds, in which far fewer frames than this are sent. */
 const WATCHED_MAX = 10_000;
 
 /**
- * Frames whose sender wants to know if nobody listened. Each has a reply subject of its own, where NATS says so with status
- * 503. It does that only for what it has handed to nobody, on no server of its cluster either.
+ * Tracks frames whose sender wants to know if there was no subscriber. Each gets its own reply subject. NATS sends
+ * status 503 there only if the frame reached no subscriber on any server of its cluster.
  */
 class UnheardFrames {
   readonly #inbox: string;
@@ -124,7 +124,7 @@ class UnheardFrames {
   readonly #unsubscribe: () => void;
   #count = 0;
 
-  /** On the connection by which the frames leave: the subscription must be there before them. */
+  /** `connection` must be the one that sends the frames, so that the subscription is in place before them. */
   constructor(prefix: string, connection: NatsConnection) {
     this.#inbox = createInbox(prefix);
     this.#unsubscribe = connection.subscribe(`${this.#inbox}.*`, (message) => {
@@ -132,7 +132,7 @@ class UnheardFrames {
     });
   }
 
-  /** The reply subject for one frame. */
+  /** Returns the reply subject for one frame. */
   watch(onUnheard: () => void): string {
     this.#count += 1;
     const subject = `${this.#inbox}.${this.#count}`;
@@ -157,12 +157,12 @@ function isNoResponders(message: Msg): boolean {
   try {
     return message.headers?.status === '503';
   } catch {
-    // Headers that the library cannot read: anybody who may publish can send them.
+    // Any publisher can send malformed headers, on which the library throws.
     return false;
   }
 }
 
-/** The subjects between nodes of one cluster name, as docs/internals/cluster.md lists them. */
+/** The NATS subjects that the nodes of one cluster use. See docs/internals/cluster.md. */
 export class Subjects {
   readonly #prefix: string;
 
@@ -171,26 +171,26 @@ export class Subjects {
     this.#prefix = `carillon.${clusterName}`;
   }
 
-  /** `to` is a nodeId; on `alive` and `leader`, which all hear, it does not matter. */
+  /** `to` is a node ID. It is ignored on the broadcast channels `alive` and `leader`. */
   of(channel: Channel, to: string): string {
     if (channel === 'alive' || channel === 'leader') return `${this.#prefix}.${channel}`;
     // The 0 is the Raft group.
     return channel === 'raft' ? `${this.#prefix}.raft.0.${to}` : `${this.#prefix}.${channel}.${to}`;
   }
 
-  /** Where a node speaks in the hall. */
+  /** The subject on which a node publishes its discovery messages. */
   hallOf({ nodeId, name, isServer }: Guest): string {
     const hall = `${this.#prefix}.alive`;
     return isServer ? hall : `${hall}.${name}.${nodeId}`;
   }
 
-  /** Where it listens, so that it hears whom it shall (`isHeard`); some of them twice. */
+  /** The discovery subjects that a node subscribes to (see `canHear`). Some messages match two of them. */
   hallsFor({ nodeId, name, isServer }: Guest): readonly string[] {
     const hall = `${this.#prefix}.alive`;
     return isServer ? [hall, `${hall}.*.*`] : [hall, `${hall}.${name}.*`, `${hall}.*.${nodeId}`];
   }
 
-  /** Below it, NATS itself answers frames that nobody listened for. */
+  /** Prefix of the inboxes for "no responders" replies. */
   get unheard(): string {
     return `${this.#prefix}.unheard`;
   }

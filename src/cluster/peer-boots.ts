@@ -1,18 +1,18 @@
 import { setLast } from '../base/set-last.ts';
 
 /**
- * The highest boot that was heard of each peer. What is meant for one life of a node must not reach its next, and what
- * an earlier life said no longer counts. Everything that hears peers on one thread may share one of these.
+ * The highest boot seen of each peer, kept in memory. A frame addressed to one boot must not reach the next, and frames
+ * from an earlier boot are ignored. All receivers on one thread may share an instance.
  */
 export class PeerBoots {
   readonly #boots = new Map<string, number>();
 
-  /** 0 for a peer that was never heard: frames to it go to whichever life it is in. */
+  /** Returns 0 for an unknown peer, which addresses any boot. */
   of(nodeId: string): number {
     return this.#boots.get(nodeId) ?? 0;
   }
 
-  /** False where the peer was already heard in a later life. */
+  /** Records a boot. Returns false if a later one is already known. */
   hear(nodeId: string, boot: number): boolean {
     const known = this.of(nodeId);
     if (boot <= known) return boot === known;
@@ -21,5 +21,5 @@ export class PeerBoots {
   }
 }
 
-/** Agents come and go under new ids. One that is forgotten too early only loses the guard until it is heard again. */
+/** Agents come and go under new IDs. An evicted peer is unprotected only until it is heard again. */
 const PEERS_MAX = 10_000;

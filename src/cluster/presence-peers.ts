@@ -1,37 +1,39 @@
 import { setLast } from '../base/set-last.ts';
 import type { Here } from './presence-word.ts';
 
-/** What was last heard of another life. */
+/** The latest announcement from another incarnation. */
 export interface Peer {
   readonly nodeId: string;
   readonly boot: number;
   readonly here: Here;
   /** Monotonic. */
   readonly heardMs: number;
-  /** It has answered this life, so it lived after this life had begun: no late word of somebody gone. */
+  /** The peer has answered this incarnation, which proves that it was alive after this process started. */
   readonly isProven: boolean;
-  /** A later boot than this one, in which it was heard long before: its directory was restored from a copy. */
+  /** Set if the node was seen with a higher boot long ago, which means that its directory was restored from a copy. */
   readonly laterBoot?: number;
 }
 
-/** Nodes remembered; beyond them the one that was silent longest is forgotten. */
+/** Beyond this, the node that has been silent longest is evicted. */
 export const PEERS_MAX = 4096;
-/** Many lives that never get past their start are a crash loop, or rubbish. */
+/** More incarnations than this in the starting stage indicate a crash loop or garbage. */
 export const STARTING_MAX = 256;
-/** No word is so late. Whoever speaks in an older boot when its newer life has been silent for so long has no newer one. */
+/**
+ * No message is delayed this long. If a newer boot has been silent for longer, an older boot that speaks replaces it.
+ */
 const GONE_MS = 16_000;
 
 /**
- * Everybody else who was heard: of each node its newest life past the start, and beside it lives that still start,
- * since those may be refused and must hide nobody.
+ * The known peers: each node's newest incarnation that is past the starting stage. Starting incarnations are kept
+ * separately, because they may be rejected and must not hide the running one.
  */
 export class Peers {
-  /** By nodeId. Least recently heard first, as is the other map. */
+  /** By node ID. Both maps are ordered least recently heard first. */
   readonly #arrived = new Map<string, Peer>();
-  /** By life. */
+  /** By incarnation. */
   readonly #starting = new Map<string, Peer>();
 
-  /** Gives what is known of the speaker now. */
+  /** Records an announcement and returns the updated peer. */
   hear(heard: Peer): Peer {
     const { nodeId, boot, here, heardMs } = heard;
     if (here.stage === 'starting') {
@@ -40,7 +42,7 @@ export class Peers {
     }
     this.#starting.delete(here.life);
     const former = this.#arrived.get(nodeId);
-    // Of an older life: late, or of a process that is about to notice that it was replaced.
+    // An older boot is a delayed message, or a process that is about to learn that it was replaced.
     if (former !== undefined && former.boot > boot && heardMs - former.heardMs < GONE_MS) return heard;
     const laterBoot = Math.max(former?.boot ?? 0, former?.laterBoot ?? 0);
     const peer = laterBoot > boot ? { ...heard, laterBoot } : heard;
@@ -48,7 +50,7 @@ export class Peers {
     return peer;
   }
 
-  /** Starting lives included, but for those of a node whose earlier life was heard as lately. */
+  /** Returns recent peers. A starting incarnation is omitted if its node has another recent one past that stage. */
   heardWithin(ageMs: number, nowMs: number): Peer[] {
     const isRecent = ({ heardMs }: Peer) => nowMs - heardMs <= ageMs;
     const arrived = [...this.#arrived.values()].filter(isRecent);
@@ -56,12 +58,12 @@ export class Peers {
     return [...arrived, ...[...this.#starting.values()].filter((peer) => isRecent(peer) && !nodeIds.has(peer.nodeId))];
   }
 
-  /** Every life of everybody that was heard so lately; for conflicts. */
+  /** Returns every recent incarnation, for conflict detection. */
   livesWithin(ageMs: number, nowMs: number): Peer[] {
     return [...this.#arrived.values(), ...this.#starting.values()].filter(({ heardMs }) => nowMs - heardMs <= ageMs);
   }
 
-  /** The newest life past the start, however long ago it was heard. */
+  /** Returns the node's newest incarnation past the starting stage, however long ago it was heard. */
   get(nodeId: string): Peer | undefined {
     return this.#arrived.get(nodeId);
   }

@@ -1,6 +1,6 @@
 /**
- * Who may exist beside whom, as rules over what was heard. A life that starts gives way to one that is there; a life
- * that runs gives way only to a newer one that runs as well.
+ * Pure rules that resolve conflicts between nodes: duplicate IDs, duplicate names, and two clusters with one name. A
+ * starting incarnation yields to an established one. A running incarnation yields only to a newer running one.
  */
 import type { ErrorCode } from '../base/errors.ts';
 import type { Identity } from './identity.ts';
@@ -8,15 +8,15 @@ import type { Peer } from './presence-peers.ts';
 import type { Stage } from './presence-word.ts';
 import { isSuccessor } from './successor.ts';
 
-/** This life, as the others see it. */
+/** The local incarnation, as other nodes see it. */
 export interface Standing {
   readonly identity: Identity;
   readonly isServer: boolean;
   readonly life: string;
   readonly stage: Stage;
-  /** The highest boot of this node, past its start, that anybody answered to have heard; 0: none. */
+  /** The highest boot of this node that any peer has seen past the starting stage; 0 if none. */
   readonly knownBoot: number;
-  /** Its cluster never had a job. */
+  /** Its cluster has never had a job. */
   readonly isEmpty?: boolean;
 }
 
@@ -25,7 +25,7 @@ export interface Refusal {
   readonly message: string;
 }
 
-/** Why this life must not go on, before it runs. */
+/** Returns the reason why this incarnation must not start, if any. */
 export function judgeStart(self: Standing, lives: readonly Peer[]): Refusal | undefined {
   const { identity } = self;
   const twin = lives.find((peer) => isTwin(self, peer) && givesWay(self, peer));
@@ -60,18 +60,18 @@ export function judgeStart(self: Standing, lives: readonly Peer[]): Refusal | un
 }
 
 export type Collision =
-  /** The other life has this node's place: this one stops. */
+  /** This incarnation must stop. */
   | { readonly type: 'replaced'; readonly message: string }
-  /** Somebody must act; until then both go on. */
+  /** Both keep running until an operator acts. */
   | { readonly type: 'conflict'; readonly message: string };
 
-/** What a running life makes of another one. */
+/** Checks a running incarnation for a conflict with a peer. */
 export function judgeRunning(self: Standing, peer: Peer): Collision | undefined {
   const { identity } = self;
-  // Who does not run yet hears this node and gives way.
+  // A peer that is not running yet will hear this node and yield.
   if (peer.here.stage !== 'running') return undefined;
   if (peer.nodeId === identity.nodeId) {
-    // An older life hears this one, and stops.
+    // An older incarnation will hear this one and stop.
     if (peer.here.life === self.life || peer.boot < identity.boot) return undefined;
     const message =
       peer.boot === identity.boot
@@ -91,7 +91,7 @@ export function judgeRunning(self: Standing, peer: Peer): Collision | undefined 
   return undefined;
 }
 
-/** `s1 (0123abcd)`: nodeIds are long, and eight characters are enough to find one. */
+/** Formats a node as `s1 (0123abcd)`. Eight characters of the ID are enough to identify it. */
 export function describeNode(name: string, nodeId: string): string {
   return `${name} (${nodeId.slice(0, 8)})`;
 }
@@ -100,18 +100,18 @@ function describeSelf({ nodeName, nodeId }: Identity): string {
   return `node ${describeNode(nodeName, nodeId)}`;
 }
 
-/** Of the same boot it is a copy of the directory, proven or not: a boot is used once. */
+/** The same boot number always means a copied directory, even if the peer is unproven: each boot is used once. */
 function isTwin({ identity, life }: Standing, peer: Peer): boolean {
   if (peer.nodeId !== identity.nodeId || peer.here.life === life) return false;
   return peer.isProven || peer.boot === identity.boot;
 }
 
-/** Once past the start, this boot is what the others know. */
+/** After the starting stage, peers know the current boot, so only a higher one indicates a rollback. */
 function isRolledBack({ identity, stage, knownBoot }: Standing): boolean {
   return stage === 'starting' ? knownBoot >= identity.boot : knownBoot > identity.boot;
 }
 
-/** Servers make a cluster; an agent that was left behind must not keep one from starting. */
+/** Only servers count: a leftover agent must not prevent a cluster from starting. */
 function isOfAnotherCluster({ identity }: Standing, { here }: Peer): boolean {
   if (identity.clusterUuid === null || here.clusterUuid === null) return false;
   return here.isServer && here.clusterUuid !== identity.clusterUuid;
@@ -123,11 +123,11 @@ function isNamesake({ identity }: Standing, { nodeId, here }: Peer): boolean {
 
 const STAGES: readonly Stage[] = ['starting', 'forming', 'running'];
 
-/** Of two lives that exclude each other exactly one gives way: both see the same order. */
+/** Of two conflicting incarnations exactly one yields, because both compute the same order. */
 function givesWay(self: Standing, { nodeId, boot, here }: Peer): boolean {
   const { identity } = self;
   const isMember = identity.clusterUuid !== null;
-  // An empty directory never takes the place of one with data.
+  // An empty directory never displaces one with data.
   if (isMember !== (here.clusterUuid !== null)) return !isMember;
   if (here.hadJobs === false && here.clusterUuid !== identity.clusterUuid) return false;
   const own = STAGES.indexOf(self.stage);
@@ -137,7 +137,7 @@ function givesWay(self: Standing, { nodeId, boot, here }: Peer): boolean {
   return boot === identity.boot ? self.life > here.life : identity.boot < boot;
 }
 
-/** Frames of a boot that is over are refused: this node hears nothing that the server says, nor is it heard. */
+/** Frames from an old boot are rejected, so this node and that server cannot communicate. */
 function wasRestored({ isServer }: Standing, { nodeId, boot, here }: Peer, laterBoot: number): string {
   const remedy = isServer
     ? 'it must not vote: stop it, and start it with its newest directory or with an empty one'

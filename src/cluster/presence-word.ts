@@ -3,67 +3,67 @@ import { areVoters, type GenesisPromise, isPromise } from './identity.ts';
 import { decodeFrame, encodeFrame } from './json-frame.ts';
 
 /**
- * How far a life of a node has come. Starting: it listens whether it may exist at all. Forming: it may, and waits for
- * its cluster. Running: it belongs to one and works.
+ * The start-up stage of an incarnation (one process of a node). `starting`: checking for conflicts. `forming`: waiting
+ * for its cluster. `running`: working as a member of the cluster.
  */
 export type Stage = 'starting' | 'forming' | 'running';
 
-/** The one thing that is said in the hall: who I am. Who says it, and in which boot, stands in the envelope. */
+/** The body of every discovery message: a node's description of itself. Its ID and boot are in the envelope. */
 export interface Here {
-  /** Random, of this life: it tells a copy of the directory that runs in the same boot from the node itself. */
+  /** Random ID of this incarnation. It distinguishes a node from a copy of its directory with the same boot. */
   readonly life: string;
   readonly name: string;
   readonly isServer: boolean;
-  /** The highest feature level that its build knows. */
+  /** The highest feature level that the sender's build supports. */
   readonly knownLevel: number;
   readonly stage: Stage;
-  /** Whether everybody else should say who they are, now. */
+  /** Asks the other nodes to announce themselves now. */
   readonly asks: boolean;
   readonly clusterUuid: string | null;
-  /** nodeIds of the servers that vote, ascending. */
+  /** The voters' node IDs, ascending. */
   readonly voters: readonly string[] | null;
-  /** nodeIds of the servers that only follow, or do not vote yet; ascending. */
+  /** The node IDs of non-voting servers, ascending. */
   readonly learners: readonly string[];
-  /** Of the log entry that says both; 0: the speaker's log has not been read, and this may be old. */
+  /** Log index of that membership. 0 if the sender has not read its log yet, so the lists may be stale. */
   readonly membershipIndex: number;
-  /** Of the voters, in their order; empty where the speaker does not know it. */
+  /** In the order of `voters`; '' for an unknown name. */
   readonly voterNames: readonly string[];
-  /** How many servers this one wants to found a cluster with; null: none. */
+  /** The number of founding servers that the sender expects; null if it does not bootstrap. */
   readonly expect: number | null;
   readonly promise: GenesisPromise | null;
-  /** Whether its cluster has or had jobs. Absent: the speaker does not know it yet, or is of an earlier build. */
+  /** Whether its cluster has ever had jobs. Absent if the sender does not know yet or is an older build. */
   readonly hadJobs?: boolean;
-  /** To those who asked since the last word. */
+  /** Replies to the nodes that have asked since the previous announcement. */
   readonly answers: readonly Answer[];
-  /** `host:port` of the `nats-server` that the speaker brings along. */
+  /** `host:port` of the sender's embedded `nats-server`. */
   readonly natsPeer?: string;
-  /** The wall clock of the speaker. Earlier builds do not say it. */
+  /** The sender's wall clock. Older builds omit it. */
   readonly wallMs?: number;
 }
 
 export interface Answer {
   readonly nodeId: string;
-  /** The life that asked: an answer to it was said after it had begun, by somebody who lives. */
+  /** The incarnation that asked. An answer proves to it that the sender was alive after it started. */
   readonly life: string;
-  /** The highest boot of that node which got past its start, as far as the speaker heard; 0: none. */
+  /** The highest boot of the asking node that the sender has seen past the starting stage; 0 if none. */
   readonly known: number;
 }
 
-/** More are answered in the next word. */
+/** Further nodes ask again and are answered in a later announcement. */
 export const ANSWERS_MAX = 64;
 
 export function encodeHere(here: Here): Uint8Array {
   return encodeFrame({ type: 'here', ...here });
 }
 
-/** Undefined for what is not a word of ours: the hall can be spoken in before any key or uuid proves who speaks. */
+/** Returns undefined for an invalid announcement. Every field is validated, since discovery may be unauthenticated. */
 export function decodeHere(body: Uint8Array): Here | undefined {
   const value = decodeFrame(body);
   if (typeof value !== 'object' || value === null) return undefined;
   const word = value as Record<string, unknown>;
   const { type, life, name, isServer, stage, asks, clusterUuid, voters, voterNames, expect, promise, answers } = word;
   const { hadJobs } = word;
-  // Earlier builds have no learners, and no levels.
+  // Older builds omit these fields.
   const { learners = [], membershipIndex = 0, knownLevel = 1 } = word;
   const isUnderstood =
     type === 'here' &&
@@ -84,7 +84,6 @@ export function decodeHere(body: Uint8Array): Here | undefined {
     isListOf(answers, ANSWERS_MAX, isAnswer) &&
     (word['wallMs'] === undefined || Number.isFinite(word['wallMs'])) &&
     (word['natsPeer'] === undefined || isPeerAddress(word['natsPeer']));
-  // Every field that `Here` names has just been looked at.
   return isUnderstood ? ({ ...word, learners, membershipIndex, knownLevel } as unknown as Here) : undefined;
 }
 
@@ -102,7 +101,7 @@ function isIdText(value: unknown): boolean {
   return typeof value === 'string' && isId(value);
 }
 
-/** As node names are spelled everywhere: what is heard here ends up in logs. */
+/** Enforce the node name syntax, since these names are written to logs. */
 function isName(value: unknown): boolean {
   return typeof value === 'string' && /^[a-z0-9_-]{1,63}$/.test(value);
 }

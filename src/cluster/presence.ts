@@ -1,11 +1,11 @@
 /**
- * A node's presence in the hall: says who it is, answers who asks, and notices whoever cannot exist beside it.
+ * Announces this node through discovery, answers other nodes, and detects conflicts with them.
  *
- *     starting, forming   says `here` every 250 ms and asks (an agent that waits: only where a server runs);
- *                         `formation.ts` reads what was heard and decides
- *     running             says `here` every two seconds (agents: every five) and at once when asked
+ *     starting, forming   announces every 250 ms and asks for answers (a forming agent only if a server is running);
+ *                         `formation.ts` reads the results and decides
+ *     running             announces every 2 s (agents: 5 s), and when asked
  *
- * What the words mean is in `presence-rules.ts`, who was heard in `presence-peers.ts`.
+ * The conflict rules are in `presence-rules.ts`, the known peers in `presence-peers.ts`.
  */
 import { CodedError } from '../base/errors.ts';
 import { rateLimited } from '../base/rate-limited.ts';
@@ -24,54 +24,54 @@ export interface PresenceOptions {
   readonly isServer: boolean;
   readonly knownLevel: number;
   readonly expect: number | null;
-  /** As in `Here`. */
+  /** See `Announcement`. */
   readonly natsPeer?: string;
   readonly clock: Clock;
   readonly log: Log;
-  /** 32 random hex characters that no other life has. */
+  /** The unique ID of this incarnation: 32 random hex characters. */
   readonly life: string;
-  /** A newer life of this node runs: this one must not. Called once. */
+  /** Called once if this incarnation has been replaced and must stop. */
   readonly onMustStop: (error: CodedError) => void;
-  /** Of a server; absent: this node remembers no boots beyond its own. */
+  /** Servers only. Without it, peers' boots are forgotten at a restart. */
   readonly heardBoots?: HeardBoots;
   /**
-   * Somebody was heard in a life that got past its start, so frames may be meant for that boot. A life that starts may
-   * be a copy that is about to be refused: whoever believed its boot would no longer hear the node itself.
+   * Called when a peer is heard past the starting stage, so that frames can be addressed to that boot. A starting peer
+   * may be a copy that is about to be rejected, and trusting its boot would lock out the real node.
    */
   readonly onLife?: (nodeId: string, boot: number) => void;
 }
 
-/** nodeIds, ascending. */
+/** Node IDs, ascending. */
 export interface ServerList {
   readonly voters: readonly string[];
   readonly learners: readonly string[];
-  /** Of the log entry that says so. */
+  /** Log index of this membership. */
   readonly index: number;
 }
 
 const ASK_MS = 250;
 const SERVER_BEAT_MS = 2_000;
 const AGENT_BEAT_MS = 5_000;
-/** A beacon of the leader wakes this thread about then. */
+/** Lets the heartbeat share a wake-up with the leader's beacon. */
 const BEAT_LOOSE_MS = 200;
-/** Answers are gathered for so long: a herd that starts is answered in a few words. */
+/** Answers are batched for this long, so that a burst of starting nodes needs few announcements. */
 const ANSWER_PAUSE_MS = 50;
-/** Two words of a server. */
+/** Covers two server heartbeats. */
 const FELLOW_HEARD_MS = 5_000;
-/** Whoever was silent for so long is no conflict any more. */
+/** A peer that has been silent this long no longer counts as a conflict. */
 const SERVER_SILENT_MS = 3_500;
 const AGENT_SILENT_MS = 16_000;
 const WARNINGS_PER_MINUTE = 4;
 
 export class Presence {
   readonly peers = new Peers();
-  /** Whether the cluster of this server has or had jobs; undefined: not known yet. */
+  /** Returns whether this server's cluster has ever had jobs, or undefined if that is not known yet. */
   hadJobs: () => boolean | undefined = () => this.#identity.hadJobs;
-  /** Until then `hadJobs` tells a note that may lag, and no server stops for that. */
+  /** Until the state is open, `hadJobs` returns a cached value that is too unreliable to stop a server for. */
   isStateOpen = false;
   readonly #options: PresenceOptions;
   readonly #log: Log;
-  /** By life: who asked since the last word. */
+  /** The nodes that have asked since the last announcement, by incarnation. */
   readonly #askers = new Map<string, Answer>();
   #identity: Identity;
   #stage: Stage = 'starting';
@@ -103,25 +103,25 @@ export class Presence {
     return { ...own, isEmpty: this.isStateOpen && this.hadJobs() === false };
   }
 
-  /** When this life last heard itself, in monotonic ms: until then a word has been to the hall and back. */
+  /** When this incarnation last received its own announcement (monotonic), which proves a round trip. */
   get echoMs(): number {
     return this.#echoMs;
   }
 
-  /** What changed is said at once. */
+  /** Applies the change and announces it immediately. */
   become(change: { readonly identity?: Identity; readonly stage?: Stage }): void {
     this.#identity = change.identity ?? this.#identity;
     this.#stage = change.stage ?? this.#stage;
     this.#beatNow();
   }
 
-  /** Who the servers are, as this server's log says. Said at once. */
+  /** Sets the membership from this server's log and announces it immediately. */
   setServers(servers: ServerList): void {
     this.#servers = servers;
     this.#beatNow();
   }
 
-  /** Other nodes that cannot exist beside this one and yet do, for people; empty: all is well. */
+  /** Returns a description of each current conflict with another node. */
   conflicts(): readonly string[] {
     const nowMs = this.#options.clock.monotonic();
     const messages = this.peers
@@ -131,7 +131,7 @@ export class Presence {
     return [...new Set(messages)];
   }
 
-  /** The running servers of this node's cluster that were heard lately, each as it last spoke. */
+  /** The recently heard running servers of this node's cluster. */
   get fellowServers(): readonly Peer[] {
     const { clusterUuid } = this.#identity;
     return this.peers
@@ -139,12 +139,12 @@ export class Presence {
       .filter(({ here }) => here.isServer && here.stage === 'running' && here.clusterUuid === clusterUuid);
   }
 
-  /** One listener, called with each word that is not an answer while the node runs. */
+  /** Sets the one listener that is called on each heartbeat while the node is running. */
   onBeat(listener: () => void): void {
     this.#onBeat = listener;
   }
 
-  /** Says and hears nothing any more. The hall stays open. */
+  /** Stops sending and receiving, but leaves discovery open. */
   close(): void {
     this.#isClosed = true;
     this.#beat?.cancel();
@@ -162,8 +162,8 @@ export class Presence {
   }
 
   /**
-   * An agent that waits asks only where a server runs that has not proven yet to live: a thousand that asked all the time
-   * would have the servers answer all the time, and each answer is heard by all of them.
+   * A forming agent asks only while a running server is still unproven. Every agent receives every answer, so a
+   * thousand agents that asked constantly would flood the network.
    */
   #mustAsk(): boolean {
     const { isServer, clock } = this.#options;
@@ -226,7 +226,7 @@ export class Presence {
     const answer = here.answers.find((entry) => entry.life === life);
     this.#knownBoot = Math.max(this.#knownBoot, answer?.known ?? 0);
     const peer: Peer = { nodeId: from, boot: fromBoot, here, heardMs: nowMs, isProven: answer !== undefined };
-    // Before it is remembered: the answer is about what was known without it.
+    // Answer before recording the peer: the answer must contain the boot that was known before this message.
     if (this.#mustAnswer(peer)) this.#answerSoon(peer, nowMs);
     const known = this.peers.hear(peer);
     if (here.stage !== 'starting') this.#options.onLife?.(from, fromBoot);
@@ -235,16 +235,16 @@ export class Presence {
     if (this.#stage === 'running') this.#meet(known);
   }
 
-  /** A thousand agents would all say the same: they leave answers to the servers, but for what only they know. */
+  /** Agents leave answering to the servers, unless the peer has their own ID or name. */
   #mustAnswer({ nodeId, boot, here }: Peer): boolean {
     const { nodeId: own, nodeName } = this.#identity;
-    // A former life of this node that stood still has to learn that it is over.
+    // A stalled earlier incarnation of this node must learn that it has been replaced.
     if (!here.asks) return nodeId === own && boot < this.#identity.boot && this.#stage === 'running';
     return this.#options.isServer || nodeId === own || here.name === nodeName;
   }
 
   #answerSoon({ nodeId, here }: Peer, nowMs: number): void {
-    // Who does not fit in asks again.
+    // A node that does not fit will ask again.
     if (this.#askers.size >= ANSWERS_MAX && !this.#askers.has(here.life)) return;
     this.#askers.set(here.life, { nodeId, life: here.life, known: this.#bootOf(nodeId) });
     if (this.#answer !== undefined) return;

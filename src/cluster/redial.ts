@@ -1,56 +1,56 @@
-/** Four times as long with each failure in a row: what NATS has begun for those that gave up takes its time too. */
+/** Base of the backoff range, which quadruples with each failure: abandoned handshakes still cost NATS time. */
 const RANGE_MS = 1_000;
-/** A thousand nodes whose passwords cost NATS a tenth of a second each need nearly as long. */
+/** About the time that NATS needs to check the passwords of a thousand nodes, at 0.1 s each. */
 const RANGE_MS_MAX = 120_000;
 
 /**
- * Servers of NATS that took a connection and did not let it in in time, since all nodes came at once: after a restart, say,
- * where each password is compared by bcrypt. Dialled again at once they would never get done. So whoever was not let in leaves
- * them alone for a while, and the others have their turn. One that cannot be reached at all is none of them.
+ * Backs off from NATS servers that accepted a connection but did not finish the handshake in time. This happens when
+ * all nodes connect at once, for example after a restart with bcrypt passwords, and immediate retries would keep the
+ * server overloaded. Unreachable servers are not tracked here.
  */
 export class BusyServers {
   readonly #failures = new Map<string, { readonly count: number; readonly untilMs: number }>();
 
-  /** `nowMs`: monotonic, with fractions. */
+  /** `nowMs` is monotonic and fractional. */
   failed(server: string, nowMs: number): void {
     const count = (this.#failures.get(server)?.count ?? 0) + 1;
     const rangeMs = Math.min(RANGE_MS * 4 ** count, RANGE_MS_MAX);
-    // When exactly it fails is chance: the fraction of a millisecond is as good as a number that was drawn.
+    // The fraction of the current millisecond serves as random jitter.
     this.#failures.set(server, { count, untilMs: nowMs + (nowMs % 1) * rangeMs });
   }
 
-  /** One has let it in. */
+  /** Called after a successful dial. */
   clear(): void {
     this.#failures.clear();
   }
 
-  /** 0 where it may be dialled now. */
+  /** Returns 0 if the server may be dialled now. */
   waitMs(server: string, nowMs: number): number {
     return Math.max(0, (this.#failures.get(server)?.untilMs ?? 0) - nowMs);
   }
 }
 
-/** Between two dials of one server. */
+/** Delay between two dials of the same server. */
 export const REDIAL_MS = 200;
 const JITTER_MS = 100;
-/** What wall and monotonic clock may part by without a clock having been set. */
+/** A larger drift between the wall and monotonic clocks means that the wall clock was set. */
 const TOLERANCE_MS = 100;
-/** More than there are servers in a cluster of NATS. */
+/** More than the number of servers in any NATS cluster. */
 const DIALS_MAX = 16;
 
 /**
- * How long NATS's client waits before it dials a server again. It compares with the wall time of its last dial, so after a
- * clock was set back by an hour it would not dial for an hour. What the clock lost is taken off the wait then, until every
- * server may have been dialled once by the new time.
+ * Computes the NATS client's reconnect delay. The client measures it from the wall time of its last dial, so setting
+ * the clock back an hour would stop it dialling for an hour. The jump is therefore subtracted from the delay until
+ * every server can have been dialled once under the new time.
  */
 export class RedialDelay {
-  /** Wall clock less monotonic clock, as it was when servers were dialled. */
+  /** Wall clock minus monotonic clock at the time of earlier dials. */
   #offsetMs = Number.NEGATIVE_INFINITY;
   #dials = 0;
 
-  /** In ms. Negative where the client is to dial although its clock says it is too early. */
+  /** Returns the delay in ms. It is negative when compensating for a clock jump. */
   next(wallMs: number, monotonicMs: number): number {
-    // Nodes did not all start in the same millisecond, so they do not all come at once.
+    // Nodes started at different times, so the monotonic clock serves as jitter.
     const delayMs = REDIAL_MS + (Math.floor(monotonicMs) % JITTER_MS);
     const offsetMs = wallMs - monotonicMs;
     const lostMs = this.#offsetMs - offsetMs;

@@ -8,18 +8,18 @@ export interface RefusedFramesOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly metrics: Metrics;
-  /** Hears why a frame was refused, if people can do something about it. */
+  /** Called with a hint if an operator can fix the cause of a rejection. */
   readonly onRefused?: (why: string) => void;
 }
 
-/** For frames that were dropped unread: counts each, and tells people now and then. They are never answered. */
+/** Returns a function that counts a rejected frame and logs it at a limited rate. The sender gets no reply. */
 export function noteRefused({ clock, log, metrics, onRefused }: RefusedFramesOptions) {
   const lines = rateLimited(log, clock, LINES_PER_MINUTE);
-  // At 0, so that the first refusal is a rise.
+  // Initialise to 0 so that `increase()` sees the first rejection.
   for (const reason of ENVELOPE_REFUSALS) metrics.count('carillon_invalid_frames_total', { reason }, 0);
   return (reason: EnvelopeRefusal, channel: Channel): void => {
     metrics.count('carillon_invalid_frames_total', { reason });
-    // What was meant for a former life is normal after each restart.
+    // Frames for an earlier boot are normal after a restart.
     if (reason === 'boot') return;
     const hint = HINTS[reason];
     lines.warn('a frame was refused', { reason, channel, hint });

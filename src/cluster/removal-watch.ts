@@ -5,24 +5,24 @@ import type { Presence } from './presence.ts';
 export interface RemovalWatchOptions {
   readonly presence: Presence;
   readonly clock: Clock;
-  /** Index of the newest configuration that this server's log has. */
+  /** Returns the index of the newest configuration in this server's log. */
   readonly ownIndex: () => number;
-  /** Whether that one names this server. */
+  /** Returns whether that configuration includes this server. */
   readonly isNamed: () => boolean;
   /** Called once. */
   readonly onRemoved: (error: CodedError) => void;
 }
 
-/** Longer than a server that is level needs to learn the same from its own log, which then decides. */
+/** Longer than an up-to-date server needs to learn of its removal from its own log, which takes precedence. */
 const CERTAIN_MS = 10_000;
 
 /**
- * Notices on a running server that it belongs to the servers no longer. Its own log may never say so: whoever was
- * removed gets no entries any more. So it listens to the others: the newest configuration there is does not name it, and
- * that stays so. It would only stand about otherwise, looking like a server and answering from an old state.
+ * Detects that this server has been removed from the cluster, so that it does not keep serving stale state. A removed
+ * server receives no more entries, so its own log may never show the removal. Instead, it stops once the newest
+ * configuration that any server announces has excluded it for `CONFIRM_MS`.
  *
- * What it gives back tells at any time whether this server counts as one of them: one that does not answers no reads, long
- * before it is certain enough to stop.
+ * The returned function reports whether this server is still a member. It turns false at once, so reads stop well
+ * before the server does.
  */
 export function watchRemoval({ presence, clock, ownIndex, isNamed, onRemoved }: RemovalWatchOptions): () => boolean {
   let sinceMs: number | null = null;
@@ -50,7 +50,7 @@ export function watchRemoval({ presence, clock, ownIndex, isNamed, onRemoved }: 
     );
   }
 
-  /** One that gets the whole log passes through configurations of times when it did not belong yet: the newest counts. */
+  /** Only the newest configuration counts: a server that replays the log passes through some from before it joined. */
   function isNamedByNewest(): boolean {
     const { nodeId } = presence.identity;
     const { fellowServers } = presence;
@@ -61,7 +61,7 @@ export function watchRemoval({ presence, clock, ownIndex, isNamed, onRemoved }: 
       newestIndex = here.membershipIndex;
       isMember = here.voters?.includes(nodeId) === true || here.learners.includes(nodeId);
     }
-    // In silence an old log says nothing.
+    // With no other server to confirm it, an old log proves nothing.
     return isMember || fellowServers.length === 0;
   }
 }

@@ -1,15 +1,15 @@
 import { createCipheriv, createDecipheriv, createHmac, hkdfSync, randomBytes } from 'node:crypto';
 
 /**
- * Seals secrets with keys that come from the cluster key, so that the log, the state and its copies hold nothing readable. The name
- * is sealed with the value: a value under another name does not open.
+ * Encrypts secrets with keys derived from the cluster key, so that the log, the state and backups hold no plaintext.
+ * The secret's name is authenticated too, so a value cannot be decrypted under another name.
  *
  *     version u8 · key id 4 · nonce 12 · tag 16 · AES-256-GCM of the value        in base64
  */
 export class SecretBox {
   readonly #keys: readonly Derived[];
 
-  /** The first key seals; what the others have sealed opens too. */
+  /** The first key encrypts. All keys decrypt. */
   constructor([first, ...others]: readonly [Uint8Array, ...Uint8Array[]]) {
     this.#keys = [first, ...others].map(derive);
   }
@@ -22,7 +22,7 @@ export class SecretBox {
     return Buffer.concat([Buffer.of(VERSION), id, nonce, cipher.getAuthTag(), body]).toString('base64');
   }
 
-  /** Undefined: another key has sealed it, or it is damaged. */
+  /** Returns undefined if the value is corrupted or was encrypted with an unknown key. */
   open(name: string, sealed: string): string | undefined {
     const bytes = Buffer.from(sealed, 'base64');
     const key = this.#keys.find(({ id }) => id.equals(idIn(bytes)));
@@ -37,12 +37,12 @@ export class SecretBox {
     }
   }
 
-  /** Whether the first key has sealed it. */
+  /** Whether the value was encrypted with the first key. */
   isCurrent(sealed: string): boolean {
     return this.#first.id.equals(idIn(Buffer.from(sealed, 'base64')));
   }
 
-  /** Tells equal values from others, and nothing to those without the key: a plain hash of a short value can be guessed. */
+  /** A keyed hash for comparing values. A plain hash of a short value could be brute-forced. */
   fingerprint(value: string): string {
     return createHmac('sha256', this.#first.fingerprint).update(value).digest('hex');
   }
@@ -53,7 +53,7 @@ export class SecretBox {
 }
 
 interface Derived {
-  /** Tells which key has sealed a value. */
+  /** Identifies the key that encrypted a value. */
   readonly id: Buffer;
   readonly seal: Buffer;
   readonly fingerprint: Buffer;

@@ -1,21 +1,21 @@
 /**
- * Which frames this life has seen, by the counts of their senders, so that none takes effect twice: not one that the
- * network doubles, nor one that somebody caught and sends again. Each thread of a node counts its own frames, over
- * all channels and receivers; channels overtake each other, so each has its own window on the counts.
+ * Replay protection: rejects a frame whose sequence number was already seen, whether the network duplicated it or an
+ * attacker resent it. Each sending thread has one sequence across all channels and receivers. Channels can overtake
+ * each other, so each has its own window.
  *
- * A frame that was lost here may have been caught elsewhere, and its count is new whenever it comes. So what is late
- * is refused too: what a thread sent before something else that was heard from it a minute ago, on whatever channel.
- * No clocks are compared for that.
+ * A frame that never arrived here could be captured and sent much later with an unseen number. So a frame is also
+ * rejected if a later one from the same thread, on any channel, arrived a minute ago. This needs no synchronised
+ * clocks.
  */
 import { setLast } from '../base/set-last.ts';
 import type { Envelope, Thread } from './envelope.ts';
 import type { Channel } from './transport.ts';
 
 export class SeenFrames {
-  /** By nodeId; whoever was silent longest comes first. */
+  /** By node ID, least recently heard first. */
   readonly #senders = new Map<string, Sender>();
 
-  /** True the first time. Only for envelopes that are proven and meant for this life. */
+  /** Returns true if the frame is new. Call only for authenticated envelopes addressed to this boot. */
   take({ from, fromBoot, thread, channel, count }: Envelope, nowMs: number): boolean {
     let sender = this.#senders.get(from);
     if (sender === undefined || sender.boot < fromBoot) {
@@ -32,16 +32,16 @@ export class SeenFrames {
     return counts.take(channel, count, nowMs);
   }
 
-  /** Once in a while is enough to tell who is silent. What the node at the bound said could be said again. */
+  /** Refreshing the eviction order occasionally is enough. An evicted sender's frames could be replayed. */
   #moveLast(from: string, sender: Sender, nowMs: number): void {
     sender.movedMs = nowMs;
     setLast(this.#senders, from, sender, SENDERS_MAX);
   }
 }
 
-/** A frame is late from 30 to 60 s after one that was sent behind it: far more than any that is only slow. */
+/** A frame counts as late 30 to 60 s after a later one arrived, far beyond any normal delay. */
 export const LATE_MS = 30_000;
-/** As many as `PeerBoots` remembers; each takes about a kilobyte per channel that it is heard on. */
+/** The same limit as in `PeerBoots`. Each sender takes about 1 KB per channel. */
 export const SENDERS_MAX = 10_000;
 
 interface Sender {
@@ -50,11 +50,11 @@ interface Sender {
   movedMs: number;
 }
 
-/** What one thread of a sender's life has said. */
+/** The sequence numbers received from one thread in one boot of a sender. */
 class ThreadCounts {
   readonly #windows = new Map<Channel, ReplayWindow>();
   #highest = 0;
-  /** The highest at `#markMs`, which becomes what is late. */
+  /** The highest number at `#markMs`. It becomes the next `#late` threshold. */
   #mark = 0;
   #markMs: number;
   #late = 0;
@@ -77,7 +77,7 @@ class ThreadCounts {
   }
 
   #setMark(nowMs: number): void {
-    // The highest is younger than the mark by less than LATE_MS, since the next frame after that comes here.
+    // `#highest` was set less than LATE_MS after the mark, since any later frame would have moved the mark.
     this.#late = nowMs - this.#markMs >= 2 * LATE_MS ? this.#highest : this.#mark;
     this.#mark = this.#highest;
     this.#markMs = nowMs;
@@ -85,16 +85,15 @@ class ThreadCounts {
 }
 
 /**
- * Which counts of one sender have come: each is taken once, in any order, unless it is too far behind the highest. A
- * ring of bits, moved on by whole blocks (as RFC 6479 does it for IPsec), so that a step costs the same however far
- * counts lie apart.
+ * A sliding window that accepts each sequence number once, in any order, unless it is too far behind the highest. It is
+ * a ring of bits that advances by whole blocks (RFC 6479), so the cost of a step is bounded whatever the gap.
  */
 export class ReplayWindow {
   readonly #blocks = new Uint32Array(BLOCKS);
-  /** Of the highest count. */
+  /** The block that holds the highest number. */
   #newest = 0;
 
-  /** True the first time, for a whole number from 0 to 2^48 - 1. */
+  /** Returns true if `count` is new. It must be an integer from 0 to 2^48 - 1. */
   take(count: number): boolean {
     const block = Math.floor(count / BLOCK_BITS);
     if (block <= this.#newest - BLOCKS) return false;
@@ -107,7 +106,7 @@ export class ReplayWindow {
     return true;
   }
 
-  /** Blocks that come into the ring forget what their places held. */
+  /** Clears the blocks that enter the window. */
   #moveTo(block: number): void {
     if (block <= this.#newest) return;
     const first = Math.max(this.#newest + 1, block - BLOCKS + 1);
@@ -119,5 +118,5 @@ export class ReplayWindow {
 const BLOCK_BITS = 32;
 const BLOCKS = 128;
 
-/** A count is taken at least as long as it lies this little behind the highest: half a kilobyte of bits. */
+/** A number at most this far behind the highest is always within the window, which takes 512 bytes. */
 export const REPLAY_WINDOW = (BLOCKS - 1) * BLOCK_BITS;

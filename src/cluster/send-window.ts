@@ -1,9 +1,9 @@
 /**
- * How many bytes may be on their way to a server that has not confirmed to have read them. TCP would let a socket
- * buffer grow without a bound when the server stands still; what does not fit here is dropped instead.
+ * Limits the bytes sent to a NATS server that it has not yet confirmed reading. Without a limit, the socket's buffer
+ * would grow indefinitely while the server is stalled. Frames that do not fit are dropped.
  *
- * From time to time the sender sets a mark (a ping behind what it sent); when the mark is confirmed, all before it
- * was read. One mark is out at a time.
+ * The sender periodically sets a mark (a ping), whose confirmation proves that all earlier bytes were read. At most one
+ * mark is outstanding.
  */
 export class SendWindow {
   readonly #bytesMax: number;
@@ -16,14 +16,14 @@ export class SendWindow {
     this.#markEveryBytes = markEveryBytes;
   }
 
-  /** False: no room, do not send. */
+  /** Reserves space. Returns false if the window is full. */
   take(bytes: number): boolean {
     if (this.#marked + this.#unmarked + bytes > this.#bytesMax) return false;
     this.#unmarked += bytes;
     return true;
   }
 
-  /** True: set a mark now, and call `confirm` once it is confirmed. */
+  /** Returns true if the caller should send a ping now, and call `confirm` on the reply. */
   mark(): boolean {
     if (this.#marked > 0 || this.#unmarked < this.#markEveryBytes) return false;
     this.#marked = this.#unmarked;
@@ -35,7 +35,7 @@ export class SendWindow {
     this.#marked = 0;
   }
 
-  /** A new connection: nothing is on its way. */
+  /** Call for each new connection. */
   reset(): void {
     this.#marked = 0;
     this.#unmarked = 0;

@@ -1,6 +1,6 @@
 /**
- * A cluster that was brought back from one server has a new uuid, so that its old members cannot return to it by accident. The uuid
- * is made of the old one and the new nodeId of that server, and thus proves to agents that they may follow.
+ * Derives the uuid of a cluster that was recovered from one server. The uuid is new, so that old members cannot rejoin
+ * by accident. It is a hash of the old uuid and the server's new node ID, so that agents can recognise the successor.
  */
 import { sha256Hex } from '../base/hash.ts';
 import type { Identity } from './identity.ts';
@@ -11,8 +11,8 @@ export function successorUuid(clusterUuid: string, nodeId: string): string {
 }
 
 /**
- * Whether the speaker belongs to a cluster that has come from that of this node, or from an earlier one: a copy of the earlier one may
- * have been recovered a second time. Unknown once the server that it came from votes no more.
+ * Whether the sender's cluster was recovered from this node's cluster or from one of its predecessors (a copy may have
+ * been recovered twice). Returns false once the recovered server is no longer a voter.
  */
 export function isSuccessor({ clusterUuid, formerUuids = [] }: Identity, here: Here): boolean {
   const { clusterUuid: other, voters, isServer } = here;

@@ -1,19 +1,19 @@
 /**
- * The transport port: frames between nodes, which may get lost, late and reordered. What must arrive is repeated by
- * those who need it, and a repeated body arrives again: whoever listens must bear that. Twins: `memory-transport.ts`,
- * `nats-transport.ts`. Frames are whole envelopes (`envelope.ts`); one that is not addressed to this node's boot never
- * reaches the listener, and none reaches it twice, whether the network doubles it or somebody caught it and sends it
- * again. One that some 4,000 later frames of its sender on its channel have overtaken, or any a minute ago, is lost.
+ * The transport port: frames between nodes, which may be lost, delayed or reordered. Senders retry what must arrive, so
+ * listeners must tolerate duplicate bodies. Each frame (`envelope.ts`) is delivered at most once, and only to the boot
+ * that it is addressed to. It is dropped if about 4,000 later frames on its channel have overtaken it, or any later
+ * frame did a minute ago. Implementations: `memory-transport.ts`, `nats-transport.ts`.
  *
- * `raft` agreement · `bulk` snapshots · `exec` orders to a node's executor, output chunks to a server · `report` what
- * nodes tell the leader · `forward` calls handed on between servers · `leader` the beacon · `alive` see `hall.ts`.
+ * Channels: `raft` consensus · `bulk` snapshots · `exec` commands to a node's executor, and output chunks to a server ·
+ * `report` node reports to the leader · `forward` requests between servers · `leader` the beacon · `alive` see
+ * `hall.ts`.
  */
 
 export type Channel = 'raft' | 'bulk' | 'exec' | 'alive' | 'leader' | 'forward' | 'report';
 
 export interface Arrival {
   readonly channel: Channel;
-  /** nodeId of the sender. */
+  /** The sender's node ID. */
   readonly from: string;
   readonly fromBoot: number;
   readonly body: Uint8Array;
@@ -21,22 +21,21 @@ export interface Arrival {
 
 export interface Transport {
   /**
-   * Sends to one node, by nodeId. Nothing is buffered while the transport is down: the frame is dropped. `onUnheard` is
-   * called, at most once, if nobody listened there: this frame was not heard and never will be. Silence proves nothing.
+   * Sends to one node ID. The frame is dropped while the transport is down. `onUnheard` is called at most once, if
+   * there was no subscriber, which proves that the frame will never be delivered. No call does not prove delivery.
    */
   send(to: string, channel: Channel, body: Uint8Array, onUnheard?: () => void): void;
   /**
-   * Somebody else has heard this boot of a node: frames to it are not for an earlier one any more, which would refuse them
-   * in its place.
+   * Records a boot that was learned elsewhere, so that frames to the node are no longer addressed to an earlier one.
    */
   hearOf(nodeId: string, boot: number): void;
-  /** Sends to every node of the cluster that listens, the sender too. */
+  /** Sends to every subscribed node of the cluster, including the sender. */
   broadcast(channel: 'leader', body: Uint8Array): void;
-  /** One listener for all channels. */
+  /** Sets the one listener for all channels. */
   onArrival(listener: (arrival: Arrival) => void): void;
   /**
-   * One listener for hints that nobody listens any more where a frame was sent: its process is probably dead. Never a
-   * proof, may come late or not at all, and only after a frame on `raft`.
+   * Sets the one listener for hints that a node is no longer subscribed and has probably died. Hints follow only frames
+   * on `raft`, may be late or missing, and are not proof.
    */
   onUnreachable(listener: (nodeId: string) => void): void;
   close(): Promise<void>;

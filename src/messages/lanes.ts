@@ -1,8 +1,8 @@
 /**
- * How many messages are on their way to each receiver. One that hangs keeps only its own messages waiting, and few of them, so that
- * others find room: the courier tries the rest again later.
+ * Limits concurrent deliveries per receiver. A stalled receiver delays only its own notifications and queues few of
+ * them, so that other receivers are not starved. The leader retries the rest later.
  *
- *   run ─► waits for one of 4 places, at most 35 s ─► is sent, at most 20 s ─► done, or the reason
+ *   run ─► waits up to 35 s for one of 4 slots ─► sends for up to 20 s ─► success or failure
  */
 import { messageOf } from '../base/errors.ts';
 import type { Clock } from '../base/time.ts';
@@ -13,38 +13,38 @@ const PLACES = 4;
 const WAITING_MAX = 1_000;
 const WAIT_MS = 30_000;
 const SEND_MS = 20_000;
-/** A receiver that has answered nobody for as long hangs. */
+/** A receiver that has not responded for this long counts as stalled. */
 const HANGS_MS = 5_000;
 const WAITING_MAX_IF_HANGS = 50;
 export const ERROR_CHARACTERS = 300;
 
-/** The receiver will never take this message. */
+/** A permanent failure: the receiver will never accept this notification. */
 export class Refusal extends Error {}
 
 interface Lane {
   busy: number;
-  /** Since when, by what gives them a place or sends them away. */
+  /** Queued deliveries: maps the callback that admits or rejects each one to the time it was queued. */
   readonly waiting: Map<(hasPlace: boolean) => void, number>;
   answeredMs: number;
-  /** A timer sends away what waits for too long. */
+  /** True while a timer is set to expire queued deliveries. */
   isWatched: boolean;
 }
 
 export class Lanes {
   readonly #clock: Clock;
-  /** Only of receivers that have something to do. */
+  /** Idle receivers have no entry. */
   readonly #lanes = new Map<string, Lane>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Never rejects: null once it is done. */
+  /** Resolves with null on success. Never rejects. */
   async run(receiver: string, send: (signal: AbortSignal) => Promise<void>): Promise<Failure | null> {
     const lane = this.#lanes.get(receiver) ?? this.#open(receiver);
     if (lane.busy < PLACES) lane.busy += 1;
     else if (!(await this.#wait(lane))) {
-      // Repeats to a receiver that hangs become fewer, as with one that refuses.
+      // For a stalled receiver this counts as an attempt, so that retries back off.
       const isUntried = !this.#hangs(lane);
       return { error: 'other messages are still on their way to it', ...(isUntried ? { isUntried } : {}) };
     }
@@ -95,7 +95,7 @@ export class Lanes {
     return this.#clock.monotonic() - answeredMs >= HANGS_MS;
   }
 
-  /** Whoever does not heed the signal is not waited for. */
+  /** Settles at the timeout even if `send` ignores the signal. */
   #limited(lane: Lane, send: (signal: AbortSignal) => Promise<void>): Promise<Failure | null> {
     const controller = new AbortController();
     return new Promise((resolve) => {
@@ -121,7 +121,7 @@ export class Lanes {
 
 function failureOf(error: unknown): Failure {
   const { code = '', syscall = '' } = (error ?? {}) as { readonly code?: string; readonly syscall?: string };
-  // The connection ended before the answer.
+  // The connection closed before the response, so the request may have arrived.
   const mayHaveIt = ['ECONNRESET', 'ECONNECTION'].includes(code) || ['read', 'write'].includes(syscall);
   return {
     error: oneLine(messageOf(error)).slice(0, ERROR_CHARACTERS),

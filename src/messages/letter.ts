@@ -1,4 +1,4 @@
-/** A message in words: a line that names the job and how it ended, and the text below it. All of it is text, whatever users typed. */
+/** Renders a notification as plain text, HTML or a JSON event. The fields here are unescaped plain text. */
 import { roundDuration } from '../jobs/field-kinds.ts';
 import type { Happening } from '../jobs/happening.ts';
 import { writeInstant, writeInstantIn } from '../jobs/instant.ts';
@@ -11,9 +11,9 @@ import { type Sender, variablesOf } from './variables.ts';
 export interface Letter {
   readonly message: Message;
   readonly title: string;
-  /** Facts with a name each, for people. */
+  /** Labelled values for human readers. */
   readonly facts: readonly (readonly [name: string, value: string])[];
-  /** The last lines that the run has printed. */
+  /** The last lines of the run's output. */
   readonly output: string;
   readonly variables: Variables;
 }
@@ -34,7 +34,7 @@ const TITLES: Readonly<Record<Happening, (name: string) => string>> = {
   summary: (name) => `${name}, summary`,
 };
 
-/** A run by hand makes up for these. */
+/** Event types for which the notification suggests a manual run. */
 const RUN_BY_HAND: ReadonlySet<Happening> = new Set(['failed', 'missed']);
 
 export interface LetterSender extends Sender {
@@ -83,7 +83,7 @@ export function writeLetter(message: Message, sender: LetterSender): Letter {
   return { message, title, facts, output, variables };
 }
 
-/** For a mail. */
+/** Renders the plain-text body of an email. */
 export function plainLetter({ title, facts, output, variables }: Letter): string {
   const width = Math.max(...facts.map(([name]) => name.length)) + 3;
   const lines = facts.map(([name, value]) => `${`${name}:`.padEnd(width)}${value}`);
@@ -91,7 +91,7 @@ export function plainLetter({ title, facts, output, variables }: Letter): string
   return [`${title}.`, '', ...lines, '', variables.Link, ...shown, ''].join('\n');
 }
 
-/** For programs; names as in the answers of the API. */
+/** Renders the JSON event. Field names match the API's responses. */
 export function writeEvent({ message, title, variables }: Letter) {
   const { id, atMs, mayBeRepeated, job, run, reason, failures, heldBack } = message;
   return {
@@ -127,7 +127,7 @@ export function writeEvent({ message, title, variables }: Letter) {
   };
 }
 
-/** Other targets of the run may have succeeded in it. */
+/** Omits a success since this run started, which may be that of another target of the same run. */
 function lastSuccess({ run, atMs, lastSuccessMs }: Message, timeOf: (ms: number) => string): string {
   if (lastSuccessMs === null) return 'none yet';
   return lastSuccessMs < (run?.startedMs ?? atMs) ? timeOf(lastSuccessMs) : '';
@@ -141,7 +141,7 @@ function nodesOf(run: Message['run']): string {
   return `${run.node}${others.length === 0 ? '' : ` (also ran on ${shown}${more})`}`;
 }
 
-/** Times to the second, as the clock of the job's zone shows them. */
+/** Returns a formatter for times in the job's time zone, to the second. */
 function clockOf(zone: string, zones: Zones): (ms: number | null) => string {
   const table = zones.table(zone) ?? UTC;
   return (ms) => (ms === null ? '' : `${writeInstantIn(ms, table).slice(0, 19).replace('T', ' ')} ${table.zone}`);

@@ -1,24 +1,22 @@
 /**
- * A server may take minutes to accept a mail, and has it then even if nobody waits any more (RFC 5321, section 4.5.3.2). So a try
- * that gives up leaves its mail under way, and the next try waits for the same answer rather than send a copy.
- *
- *   try ────► mail ──► server ──► …          no answer in time: it is tried again later
- *   next try ───► the same mail ◄── accepted
+ * Avoids duplicate emails from slow SMTP servers. A server may take minutes to accept an email, and delivers it even if
+ * the client has stopped waiting (RFC 5321, section 4.5.3.2). So an attempt that times out leaves its email in flight,
+ * and the next attempt waits for the same response instead of sending a copy.
  */
 import { once } from 'node:events';
 import { setLast } from '../base/set-last.ts';
 import type { SendMail } from './system-mail.ts';
 
-/** Each has a connection of its own, and many servers take few from one client. */
+/** Each email uses its own connection, and many servers limit connections per client. */
 const UNDER_WAY_MAX = 20;
-/** After a change of leaders nobody asks for them. */
+/** Bounded, because after a change of leader no retry will claim the entries. */
 const ACCEPTED_MAX = 1_000;
-/** Ten minutes for the mail, and five for what comes before. */
+/** Ten minutes for the message data and five for the commands before it. */
 const MAIL_MS = 15 * 60_000;
 
 export function patientMail(sendMail: SendMail): SendMail {
   const underWay = new Map<string, Promise<void>>();
-  /** Mails that were accepted when no try waited for them. */
+  /** Emails that were accepted while no attempt was waiting. */
   const accepted = new Map<string, true>();
 
   return async (server, mail, signal) => {

@@ -1,24 +1,24 @@
 /**
- * Messages tell people and programs what has become of their jobs. The state keeps a row for each message that is due, from the
- * entry that ended the run on, until the message is delivered or given up. So no message is lost with a leader.
+ * Notifications report job events to people and applications. Each is stored as a row from the log entry that caused it
+ * until it is delivered or abandoned, so none is lost on failover.
  *
- *   a run ends ─► apply writes message/… ─► the leader's courier ─► Messenger ─► mail, webhook, Slack, NATS, ping
- *                 row goes, or says why not ◄── settle-messages ◄──────┘
+ *   a run ends ─► apply writes message/… ─► the leader dispatches ─► Notifier ─► email, webhook, Slack, NATS, ping
+ *                 row is deleted or records the error ◄── settle-messages ◄──┘
  */
 import type { ExecutionOutcome } from '../jobs/execution.ts';
 import type { Happening } from '../jobs/happening.ts';
 import type { Notify } from '../jobs/notify.ts';
 import type { Wish } from './wishes.ts';
 
-/** Plain data: it crosses threads. Times in ms. */
+/** Plain data, since it crosses threads. Times are in ms. */
 export interface Message {
-  /** The same for each repeat, so that receivers can leave out doubles. */
+  /** Stable across retries, so that receivers can deduplicate. */
   readonly id: string;
   readonly happening: Happening;
-  /** Of `recovered`: nothing had failed, a run was slow. Only those who receive that as well need to know. */
+  /** Set on `recovered` after a slow run rather than a failure. Only subscribers to `slow` receive it. */
   readonly endOf?: 'slow';
   readonly atMs: number;
-  /** An earlier leader may have sent it, or a receiver may have it without having answered. */
+  /** An earlier leader may have sent it, or an earlier attempt may have arrived without a response. */
   readonly mayBeRepeated: boolean;
   readonly job: {
     readonly name: string;
@@ -26,113 +26,112 @@ export interface Message {
     readonly owner: string;
     readonly ownerEmail: string;
     readonly labels: Readonly<Record<string, string>>;
-    /** The zone in which its times are shown. */
+    /** The time zone in which times are shown. */
     readonly zone: string;
     readonly nextMs: number | null;
-    /** The job's own field; null where it has none. It adds to the rules of the servers. */
+    /** The job's `notify` field, if any. It applies in addition to the servers' rules. */
     readonly notify: Notify | null;
   };
-  /** The nominal time that it is about, the last of several; null: it is about none. */
+  /** The scheduled time that it concerns (the last, if several), or null. */
   readonly nominalMs: number | null;
-  /** Null: no run belongs to it. */
   readonly run: MessageRun | null;
-  /** Why, in words for people: `exit code 3`, `no node had a free slot for it in time`. */
+  /** Human-readable cause, such as `exit code 3`. */
   readonly reason: string;
-  /** Failures in a row, this one counted. */
+  /** Consecutive failures, including this one. */
   readonly failures: number;
-  /** When the message is sent; null: none of its attempts has succeeded yet. */
+  /** The job's last success as of sending; null if it has never succeeded. */
   readonly lastSuccessMs: number | null;
-  /** So many others were not sent one by one. */
+  /** The number of notifications that were suppressed rather than sent individually. */
   readonly heldBack: number;
-  /** Of a summary: the happening that there were too many messages of. */
+  /** For a summary: the event type that it summarises. */
   readonly summed?: Happening;
-  /** The hour has had enough messages of this job for people: only programs receive this one. Default: false. */
+  /** The job has reached its hourly limit for human readers, so only applications receive this one. Default: false. */
   readonly isForPrograms?: boolean;
 }
 
 export interface MessageRun {
   readonly id: string;
-  /** When the message is sent. So the news that a run has begun may come when it has ended, after a receiver was down. */
+  /** The state at the time of sending. After a retry, a `started` notification may show a finished run. */
   readonly state: string;
   readonly scheduledAtMs: number | null;
   readonly startedMs: number | null;
   readonly finishedMs: number | null;
-  /** Of the attempt that decided, or the last one. */
+  /** The node of the deciding attempt, or else of the last one. */
   readonly node: string;
   readonly exitCode: number | null;
-  /** The end of what it has printed, as the state keeps it (4 KiB). */
+  /** The last 4 KiB of output, as stored in the state. */
   readonly output: string;
-  /** Of its target that decided: those that may have begun. */
+  /** The attempts on the deciding target that may have started. */
   readonly attempts: number;
-  /** All nodes that had an attempt of it. */
+  /** Every node that ran an attempt. */
   readonly nodes: readonly string[];
 }
 
-/** From the start of its first attempt to its end; null: it has not begun, or goes on. */
+/** Returns the time from the first attempt's start to the run's end, or null unless it has started and finished. */
 export function tookMs(run: Pick<MessageRun, 'startedMs' | 'finishedMs'> | null): number | null {
   return run?.startedMs && run.finishedMs ? run.finishedMs - run.startedMs : null;
 }
 
 /**
- * An execution has ended, and the processors of its job are to have its output. The row of the state holds all of this but the rest of
- * the output, which the messenger reads with the function that it was made with (`MessengerTools`).
+ * A finished execution whose output is due for the job's processors. The state holds only the tail of the output;
+ * `NotifierTools` fetches the rest.
  */
 export interface OutputDue {
-  /** The execution: the same for each repeat. */
+  /** The execution ID, stable across retries. */
   readonly id: string;
-  /** An earlier leader may have given it to the processors already. */
+  /** An earlier leader may already have passed it to the processors. */
   readonly mayBeRepeated: boolean;
   readonly job: Message['job'];
   readonly run: string;
   readonly scheduledAtMs: number | null;
-  /** From 1. */
+  /** Starts at 1. */
   readonly attempt: number;
-  /** The name of the node. */
+  /** The node's name. */
   readonly node: string;
   readonly startedMs: number | null;
   readonly finishedMs: number;
   readonly outcome: ExecutionOutcome;
   readonly exitCode: number | null;
-  /** The end of it, as the state keeps it (4 KiB). */
+  /** The last 4 KiB of output, as stored in the state. */
   readonly output: string;
-  /** All that was printed. */
+  /** The size of the full output. */
   readonly outputBytes: number;
-  /** As the job had them when the execution ended: options by the names of the processors. */
+  /** Options by processor name, as of the end of the execution. */
   readonly processors: Readonly<Record<string, Readonly<Record<string, string>>>>;
 }
 
-/** What a messenger can ask of its server. */
+/** What a notifier needs from its server. */
 export interface MessengerTools {
-  /** The whole stored output of an execution, from this server or another; undefined: nobody has more than the state. */
+  /** Fetches an execution's full stored output from any server. Returns undefined if only the tail exists. */
   readonly outputOf: (execution: string) => Promise<Uint8Array | undefined>;
 }
 
-/** Why a message has not reached a receiver. */
+/** Why a notification did not reach a receiver. */
 export interface Failure {
-  /** In words without secrets. */
+  /** Human-readable, and free of secrets. */
   readonly error: string;
-  /** No answer came, now or at an earlier try: the receiver may have the message all the same. */
+  /** This or an earlier attempt got no response, so the notification may have arrived anyway. */
   readonly mayHaveIt?: true;
-  /** The message was not sent, since the receiver was busy with others. */
+  /** It was not sent, because the receiver was busy with other notifications. */
   readonly isUntried?: true;
-  /** The receiver will never take the message, so it is not tried again there. */
+  /** The failure is permanent, so delivery to this receiver is not retried. */
   readonly isFinal?: true;
 }
 
 export interface Undelivered extends Failure {
-  /** The name of a receiver, a mail address or a processor; '': all of them. */
+  /** A receiver name, email address or processor name; '' means all of them. */
   readonly receiver: string;
 }
 
-/** Sends messages to whom they are meant for. Every server has one; only the leader's is asked. */
+/** Delivers notifications. Every server has a notifier, but only the leader's is used. */
 export interface Messenger {
-  /** Calls at once with what the rules of this server want, and again when SIGHUP has changed them. */
+  /** Calls back with this server's subscriptions immediately, and again after each reload (SIGHUP). */
   onWishes(tell: (wishes: readonly Wish[]) => void): void;
   /**
-   * Never rejects, and ends within a minute. `only`: the receivers that an earlier try has not reached; null: all that want the
-   * message. Gives those that were not reached.
+   * Returns the receivers that were not reached. `only` restricts a retry to those that failed earlier; null sends to
+   * all subscribers. Resolves within a minute and never rejects.
    */
   send(message: Message, only: readonly string[] | null): Promise<readonly Undelivered[]>;
-  /** The same for processors, by their names. */
+  /** Like `send`, for output processors. */
   process(output: OutputDue, only: readonly string[] | null): Promise<readonly Undelivered[]>;
 }

@@ -1,4 +1,4 @@
-/** The leader's way to the messenger of its server, which lives on the main thread like all that reaches the world. */
+/** The actor through which the leader reaches its server's notifier, which runs on the main thread. */
 import type { Actor, ActorRef, Reply } from '../actors/actor.ts';
 import { messageOf } from '../base/errors.ts';
 import { ERROR_CHARACTERS } from './lanes.ts';
@@ -16,7 +16,7 @@ export type MessengerAnswer =
 
 export type MessengerRef = ActorRef<MessengerMessage, MessengerAnswer>;
 
-/** Of a server that is to tell nobody anything. */
+/** A notifier that sends nothing. */
 export const SILENT: Messenger = {
   onWishes: (tell) => tell([]),
   send: () => Promise.resolve([]),
@@ -49,7 +49,7 @@ class MessengerActor implements Actor<MessengerMessage, MessengerAnswer> {
   }
 }
 
-/** A message that cannot be written harms no server. */
+/** A notification that fails to render must not crash the server. */
 function notWritten(error: unknown): readonly Undelivered[] {
   return [{ receiver: '', error: messageOf(error).slice(0, ERROR_CHARACTERS) }];
 }

@@ -1,8 +1,8 @@
 /**
- * Sends each message to those whom the rules name.
+ * Sends each notification to the recipients that the rules select.
  *
- *   message ─► recipientsOf (rules.ts) ─► a lane for each (lanes.ts) ─► its kind (receivers/) or mail
- *                                                └─► whom it has not reached, and why
+ *   notification ─► recipientsOf (`rules.ts`) ─► one lane each (`lanes.ts`) ─► receivers/ or email
+ *                                                      └─► failed recipients, with reasons
  */
 import type { Clock } from '../base/time.ts';
 import { Lanes } from './lanes.ts';
@@ -21,14 +21,14 @@ export interface Receiver extends Listener {
   readonly send: Send;
 }
 
-/** All that the settings of a server say of messages; another one after each SIGHUP. */
+/** A server's notification settings. Replaced on each SIGHUP. */
 export interface Post extends Rules {
   readonly receivers: ReadonlyMap<string, Receiver>;
-  /** Null: no mails are sent. */
+  /** Null if email is disabled. */
   readonly mail: MailServer | null;
-  /** Signs requests; '' for none. */
+  /** The key that signs requests; '' for none. */
   readonly secret: string;
-  /** Without a slash at its end. */
+  /** Has no trailing slash. */
   readonly publicUrl: string;
 }
 
@@ -38,13 +38,13 @@ export interface MessengerOptions extends Omit<Sender, 'publicUrl'> {
   readonly sendMail: SendMail;
 }
 
-/** What came of one receiver; null: it has the message. */
+/** The result for one receiver. `error` is null on success. */
 export interface Sent {
   readonly receiver: string;
   readonly error: string | null;
 }
 
-/** All mails share a lane, since they go to one server. */
+/** All emails share a lane, since they go through one SMTP server. */
 const MAIL_LANE = '@';
 
 export class MessageSender implements Pick<Messenger, 'onWishes' | 'send'> {
@@ -65,7 +65,7 @@ export class MessageSender implements Pick<Messenger, 'onWishes' | 'send'> {
     return this.#post;
   }
 
-  /** What goes out from now on goes by other settings. */
+  /** Applies reloaded settings to later deliveries. */
   renew(post: Post): void {
     this.#post = post;
     const wishes = wishesOf(post);
@@ -77,7 +77,10 @@ export class MessageSender implements Pick<Messenger, 'onWishes' | 'send'> {
     tell(wishesOf(this.#post));
   }
 
-  /** A repeat goes to those that the first try named, so that none counts as reached because the rules have changed. */
+  /**
+   * A retry uses `only` rather than the current rules, so that a rule change cannot make a failed delivery look
+   * successful.
+   */
   async send(message: Message, only: readonly string[] | null): Promise<readonly Undelivered[]> {
     const letter = writeLetter(message, this.#sender);
     const sent = await this.#sendTo(only ?? recipientsOf(this.#post, message), letter, this.#lanes);
@@ -85,7 +88,7 @@ export class MessageSender implements Pick<Messenger, 'onWishes' | 'send'> {
     return sent.flatMap(({ receiver, failure }) => (failure === null ? [] : [{ receiver, ...failure, ...earlier }]));
   }
 
-  /** `job` null: to all receivers. A test waits for no other message. */
+  /** Sends a test to a job's recipients, or to all if `job` is null. It bypasses queued notifications. */
   async test(job: Message['job'] | null): Promise<readonly Sent[]> {
     const { clock } = this.#options;
     const letter = testLetter(job, clock.now(), this.#sender);
@@ -94,7 +97,7 @@ export class MessageSender implements Pick<Messenger, 'onWishes' | 'send'> {
     return sent.map(({ receiver, failure }) => ({ receiver, error: failure?.error ?? null }));
   }
 
-  /** To all receivers that people read: something about the cluster itself. Gives how many have the message. */
+  /** Sends a notice about the cluster to all human readers. Returns how many were reached. */
   async notify(title: string): Promise<number> {
     const { clock } = this.#options;
     const names = allRecipients(this.#post, null).filter(

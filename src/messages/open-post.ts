@@ -1,4 +1,4 @@
-/** From the settings of a server and its file of rules: who is told of what, and how. */
+/** Builds the notification configuration from a server's settings and its rules file. */
 import type { Fault } from '../base/errors.ts';
 import type { Json, JsonMap } from '../jobs/field-kinds.ts';
 import { textTemplate, type Written } from '../jobs/options/message-variables.ts';
@@ -8,9 +8,9 @@ import { readRules } from './rules-file.ts';
 
 export interface PostSettings extends DkronSettings {
   readonly publicUrl: string;
-  /** '': requests are not signed. */
+  /** '' disables request signing. */
   readonly webhookSecret: string;
-  /** '': no mails are sent. */
+  /** '' disables email. */
   readonly mailHost: string;
   readonly mailPort: number;
   readonly mailUsername: string;
@@ -20,11 +20,11 @@ export interface PostSettings extends DkronSettings {
   readonly mailSubjectPrefix: string;
 }
 
-/** `file`: the parsed file of rules; null where there is none. Not to be used where `faults` got more. */
+/** `file` is the parsed rules file, or null. Appends validation errors, and the result is unusable if it added any. */
 export function openPost(settings: PostSettings, file: Json, faults: Fault[]): Post {
   const ofDkron: Fault[] = [];
   const dkron = readRules(dkronRules(settings), ofDkron);
-  // By the names that the operator has written.
+  // Report errors under the setting names that the operator used.
   faults.push(...ofDkron.map((fault) => ({ ...fault, field: settingOf(fault.field) })));
   const own = file === null ? { receivers: new Map(), rules: [] } : readRules(file, faults);
   const rules = [...dkron.rules, ...own.rules];
@@ -78,7 +78,7 @@ function readPayload(payload: string, faults: Fault[]): Written | null {
   return null;
 }
 
-/** `messages-file.receivers.webhook-endpoint.payload` is `webhook-payload`. */
+/** Maps a rule path to its setting: `messages-file.receivers.webhook-endpoint.payload` becomes `webhook-payload`. */
 function settingOf(field: string): string {
   const [, , receiver = '', option = ''] = field.split('.');
   return option === 'url' ? receiver : receiver.replace('endpoint', option);
@@ -94,10 +94,12 @@ interface DkronSettings {
   readonly cronitorEndpoint: string;
 }
 
-/** What Dkron calls the end of an execution. */
+/** The event types that Dkron treats as the end of an execution. */
 const ENDS = ['succeeded', 'failed'] as const;
 
-/** The receivers have the names of their settings, which messages that did not arrive show. */
+/**
+ * Converts Dkron's settings to rules. Each receiver is named after its setting, since delivery errors show the name.
+ */
 function dkronRules(settings: DkronSettings): JsonMap {
   const { webhookEndpoint, webhookPayload, webhookHeaders, cronitorEndpoint } = settings;
   const { preWebhookEndpoint, preWebhookPayload, preWebhookHeaders } = settings;
@@ -131,7 +133,7 @@ function dkronRules(settings: DkronSettings): JsonMap {
   };
 }
 
-/** A variable holds several with commas between. Commas inside a value stay. */
+/** Splits the comma-separated headers of an environment variable into lines. Commas inside a value are kept. */
 function headerLines(text: string): string {
   return /^\s*[[{]/.test(text) ? text : text.replace(/,\s*(?=[\w-]+:(?!\/\/))/g, '\n');
 }

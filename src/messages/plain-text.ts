@@ -1,12 +1,12 @@
-/** Text that users or their programs wrote, made fit for messages. */
+/** Sanitises user-supplied text and job output for notifications. */
 
-/** Colours and other orders to a terminal. A line end before a bracket is none. */
+/** ANSI escape sequences, such as colours. A newline or tab before a bracket does not start one. */
 const TERMINAL_ORDER = /(?![\n\r\t])\p{Cc}\[[0-9;?]*[ -/]*[@-~]/gu;
 const CONTROL = /(?![\n\t])\p{Cc}/gu;
-/** What a progress bar has written over. */
+/** Text that a progress bar has overwritten with a carriage return. */
 const OVERWRITTEN = /^.*\r(?!$)/gm;
 
-/** For a subject or a line of facts. */
+/** Replaces line breaks and control characters with spaces. */
 export function oneLine(text: string): string {
   return text.replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ').trim();
 }

@@ -1,4 +1,4 @@
-/** Gives the whole output of an execution to the processors of its job. None of them can hold up or fail a run: that has ended. */
+/** Passes an execution's full output to its job's processors. The run has finished, so they cannot delay or fail it. */
 import { readableText } from '../base/readable-text.ts';
 import { endingWords } from '../jobs/outcome-words.ts';
 import { Lanes } from './lanes.ts';
@@ -12,7 +12,7 @@ export interface ProcessingOptions
   extends MessengerTools,
     Pick<MessengerOptions, 'clock' | 'nodeName' | 'zones'>,
     Pick<ProcessorTools, 'log' | 'environment' | 'post'> {
-  /** Knows the settings of now. */
+  /** Provides the current settings. */
   readonly sender: Pick<MessageSender, 'post'>;
 }
 
@@ -31,7 +31,7 @@ export class Processing implements Pick<Messenger, 'process'> {
     const done = Object.entries(execution.processors).map(async ([name, given]): Promise<readonly Undelivered[]> => {
       const process = openProcessor(name, given);
       if (process === null || !(only?.includes(name) ?? true)) return [];
-      // Read there, so that few outputs are in memory at once.
+      // Read the output inside the lane, so that few outputs are in memory at once.
       const failure = await this.#lanes.run(laneOf(name, given), async (signal) => {
         const result = await this.#readResult(execution);
         signal.throwIfAborted();
@@ -61,7 +61,7 @@ export class Processing implements Pick<Messenger, 'process'> {
   }
 }
 
-/** Jobs that send to one host share its places. */
+/** Jobs that send to the same host share a lane. */
 function laneOf(name: string, { url = '' }: Readonly<Record<string, string>>): string {
   return name === 'http' ? `http ${/^[^/]*\/\/[^/?#]*/.exec(url.trim().toLowerCase())}` : name;
 }

@@ -1,10 +1,10 @@
 /**
- * The file of rules: receivers by name, and rules that say which jobs they receive messages about.
+ * Parses the rules file (`--messages-file`): named receivers, and rules that route notifications to them.
  *
  *   { "receivers": { "ops": { "type": "slack", "url_file": "/run/secrets/slack" } },
  *     "rules": [{ "labels": { "env": "prod" }, "on": ["failed", "recovered"], "to": ["ops", "ann@example.org"] }] }
  *
- * Values at fault are not repeated: they may be secrets.
+ * Validation errors omit option values, which may be secrets.
  */
 import type { Fault } from '../base/errors.ts';
 import { nearestName } from '../base/nearest-name.ts';
@@ -87,7 +87,7 @@ function readHappenings(given: Json, place: string, faults: Fault[]): readonly H
   });
 }
 
-/** A list has an item a line, an object `name: value`. */
+/** Converts a list to one item per line, and an object to `name: value` lines. */
 function textOf(value: Json): string {
   if (Array.isArray(value)) return value.map(textOf).join('\n');
   if (!isJsonMap(value)) return String(value ?? '');
@@ -95,7 +95,6 @@ function textOf(value: Json): string {
   return lines.join('\n');
 }
 
-/** One thing stands for a list of it. */
 function listOf(given: Json): readonly Json[] {
   return Array.isArray(given) ? given : [given];
 }

@@ -1,34 +1,34 @@
-/** Who receives which messages: by the rules of a server, and by the job's own `notify`. */
+/** Selects the recipients of a notification from the server's rules and the job's `notify` field. */
 import { addressesIn } from '../jobs/addresses.ts';
 import { HAPPENINGS, type Happening } from '../jobs/happening.ts';
 import type { Message } from './message.ts';
 import { BY_MAIL, OWNER, type Readers, type Wish, wishesFor } from './wishes.ts';
 
 export interface Rule {
-  /** Labels that the job must have; see `Wish`. */
+  /** Labels that the job must have; see `Subscription`. */
   readonly labels: Readonly<Record<string, string>>;
-  /** Null: those of each receiver's kind. */
+  /** Null selects each receiver's default event types. */
   readonly on: readonly Happening[] | null;
-  /** Names of receivers, mail addresses, or `owner`. */
+  /** Receiver names, email addresses, or `owner`. */
   readonly to: readonly string[];
 }
 
-/** What the rules need to know of a receiver. */
+/** The properties of a receiver that routing needs. */
 export interface Listener {
   readonly readers: Readers;
-  /** It receives these if a rule names none. */
+  /** The default event types, for rules without `on`. */
   readonly happenings: readonly Happening[];
 }
 
 export interface Rules {
   readonly rules: readonly Rule[];
-  /** By the names that rules and jobs call them. */
+  /** By name. */
   readonly receivers: ReadonlyMap<string, Listener>;
-  /** Owners get a mail at these, unless a rule or their job says something of its own; none where no mails are sent. */
+  /** Event types emailed to a job's owner unless a rule or the job overrides them. Empty if email is disabled. */
   readonly ownersOn: readonly Happening[];
 }
 
-/** Names of receivers, and addresses, each once. */
+/** Returns receiver names and email addresses, without duplicates. */
 export function recipientsOf(rules: Rules, message: Message): readonly string[] {
   const { job, happening, isForPrograms = false } = message;
   const names = wishesFor(namedWishes(rules), message, job).flatMap(({ to = '', readers }) => {
@@ -38,7 +38,7 @@ export function recipientsOf(rules: Rules, message: Message): readonly string[] 
   return [...new Set(names)];
 }
 
-/** Everybody who receives any message about a job; null: all receivers that there are. */
+/** Returns the recipients of any event type for the notification's job, or every recipient if it is null. */
 export function allRecipients(rules: Rules, message: Message | null): readonly string[] {
   const all =
     message === null
@@ -49,7 +49,7 @@ export function allRecipients(rules: Rules, message: Message | null): readonly s
 
 const HAPPENING_NAMES = Object.keys(HAPPENINGS) as Happening[];
 
-/** What the leader notes in the state: few, though there may be many addresses. */
+/** Returns the subscriptions that the leader stores in the state. Recipients are dropped to keep the list short. */
 export function wishesOf(rules: Rules): readonly Wish[] {
   const wishes = namedWishes(rules).map(({ to, ...wish }): Wish => (to === OWNER ? { ...wish, to } : wish));
   return [...new Map(wishes.map((wish) => [JSON.stringify(wish), wish])).values()];

@@ -1,6 +1,6 @@
 /**
- * Signs what leaves for programs by the public scheme "Standard Webhooks", for which receivers have libraries in most languages:
- * HMAC-SHA-256 of id, time and body. So nobody can make a request up, change one, or send an old one again.
+ * Signs outgoing webhooks with the Standard Webhooks scheme (HMAC-SHA-256 of ID, time and body), which has libraries in
+ * most languages. Receivers can then detect forged, altered and replayed requests.
  */
 import { createHmac } from 'node:crypto';
 import type { Variables } from '../jobs/options/message-variables.ts';
@@ -9,14 +9,14 @@ import type { REQUEST_OPTIONS } from '../jobs/options/request-options.ts';
 import type { PostRequest } from './system-post.ts';
 
 export interface SignatureParts {
-  /** The same if the request comes again. */
+  /** Stable across retries. */
   readonly id: string;
   readonly atMs: number;
-  /** '': the request is not signed. */
+  /** '' disables signing. */
   readonly secret: string;
 }
 
-/** `event`: the body, where the options have none. */
+/** `event` produces the body if the options have no payload template. */
 export function signedPost(
   { url, method, headers, payload }: OptionValues<typeof REQUEST_OPTIONS>,
   variables: Variables,
@@ -43,7 +43,7 @@ function signatureHeaders({ id, atMs, secret }: SignatureParts, body: string): P
   return [...headers, ['webhook-signature', `v1,${code}`]];
 }
 
-/** The libraries write a secret as `whsec_` and base64. Any other text is the key itself. */
+/** The scheme writes a secret as `whsec_` plus base64. Any other string is used as the key directly. */
 function keyOf(secret: string): Buffer {
   return secret.startsWith('whsec_') ? Buffer.from(secret.slice(6), 'base64') : Buffer.from(secret);
 }

@@ -1,4 +1,4 @@
-/** Mail by SMTP, with the library nodemailer, which is loaded for the first mail. */
+/** Sends email over SMTP with nodemailer, which is loaded on first use. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
@@ -15,35 +15,36 @@ export interface MailServer {
   readonly password: string;
   readonly from: string;
   readonly subjectPrefix: string;
-  /** In place of our text. */
+  /** A template that replaces the default body. */
   readonly payload: Written | null;
 }
 
 export interface Mail {
-  /** The same if it comes again, so that mail programs show it once. */
+  /** Stable across retries, so that email clients can deduplicate. */
   readonly id: string;
   readonly to: string;
   readonly subject: string;
   readonly text: string;
-  /** The same as a page. */
   readonly html?: string;
 }
 
 export type SendMail = (server: MailServer, mail: Mail, signal: AbortSignal) => Promise<void>;
 
-/** What we use of the library. */
+/** The subset of nodemailer that is used here. */
 interface Nodemailer {
   createTransport(options: object): { sendMail(mail: object): Promise<unknown> };
 }
 
-/** Of RFC 5321, section 4.5.3.2. The library waits ten minutes for other answers, as the server may need for a mail. */
+/**
+ * From RFC 5321, section 4.5.3.2. For other replies, nodemailer waits the ten minutes that the message data may take.
+ */
 const GREETING_MS = 5 * 60_000;
 
 export async function sendMail(server: MailServer, mail: Mail, signal: AbortSignal): Promise<void> {
   const { createTransport } = (await import('nodemailer')) as Nodemailer;
   const { host, port, username, password, from } = server;
   const hasLogin = username !== '';
-  // A password leaves this machine only encrypted, as with Dkron.
+  // Like Dkron, never send a password to another machine without TLS.
   const isSecret = hasLogin && !LOOPBACK.test(host);
   const secure = await beginsWithTls(host, port, signal).catch((error: unknown) => {
     throw atAddress(`${host}:${port}`, error);
@@ -53,9 +54,9 @@ export async function sendMail(server: MailServer, mail: Mail, signal: AbortSign
     port,
     secure,
     requireTLS: isSecret,
-    // A server may offer TLS and have none, such as after it has lost its certificate.
+    // Fall back to plain text if a server offers STARTTLS but cannot do it, for example without a certificate.
     opportunisticTLS: !hasLogin,
-    // Other mails would go in plain text too, so any certificate will do, as between mail servers.
+    // Where plain text would be acceptable, so is any certificate, as between mail servers.
     tls: { ca: trustedAuthorities().certificates, rejectUnauthorized: isSecret || port === 465 },
     autoSelectFamilyAttemptTimeout: ADDRESS_MS,
     connectionTimeout: GREETING_MS,
@@ -73,7 +74,7 @@ export async function sendMail(server: MailServer, mail: Mail, signal: AbortSign
     text,
     ...(html === undefined ? {} : { html }),
     messageId: `<${id.replace(/[^\w.-]/g, '.')}@${domain}>`,
-    // Nobody's holiday answers to a machine.
+    // Suppresses out-of-office replies.
     headers: { 'Auto-Submitted': 'auto-generated' },
     signal,
   });
@@ -84,7 +85,9 @@ export async function sendMail(server: MailServer, mail: Mail, signal: AbortSign
   });
 }
 
-/** The server will never take this mail for this address. If it refuses the login or the sender, other settings may help. */
+/**
+ * A permanent rejection of the recipient or content. A rejected login or sender is retried, as the settings may change.
+ */
 function isFinal(error: unknown): boolean {
   const { permanent, command = '' } = error as { readonly permanent?: boolean; readonly command?: string };
   return permanent === true && ['RCPT TO', 'DATA'].includes(command);
@@ -92,19 +95,19 @@ function isFinal(error: unknown): boolean {
 
 const LOOPBACK = /^(?:localhost|127\.[\d.]+|::1)$/i;
 
-/** RFC 8314 gives the first port to TLS from the first byte, and the others to STARTTLS. */
+/** Whether a port uses implicit TLS rather than STARTTLS (RFC 8314). */
 const KNOWN_PORTS: ReadonlyMap<number, boolean> = new Map([
   [465, true],
   [25, false],
   [587, false],
 ]);
-/** A server of SMTP speaks first; one that waits for TLS never does. */
+/** How long to wait for a greeting. A plain SMTP server speaks first; an implicit TLS server does not. */
 const SPEAKS_MS = 3_000;
 
-/** By `host:port`: what servers on other ports have shown. Settings name one at a time. */
+/** Probe results for other ports, by `host:port`. It stays small, since only one server is configured at a time. */
 const shown = new Map<string, boolean>();
 
-/** Whether the mail server expects TLS from the first byte. */
+/** Whether the SMTP server expects TLS from the first byte. */
 async function beginsWithTls(host: string, port: number, signal: AbortSignal): Promise<boolean> {
   const place = `${host}:${port}`;
   const known = KNOWN_PORTS.get(port) ?? shown.get(place);
@@ -120,7 +123,7 @@ async function beginsWithTls(host: string, port: number, signal: AbortSignal): P
   }
 }
 
-/** Another server may listen there by the next mail. */
+/** Probe again after a failure, since the server may have been replaced. */
 function forgetDoor(host: string, port: number): void {
   shown.delete(`${host}:${port}`);
 }
@@ -133,7 +136,7 @@ async function speaks(socket: Socket): Promise<boolean> {
   );
 }
 
-/** Nothing is sent there, so any certificate will do. */
+/** The probe sends no data, so any certificate is acceptable. */
 async function takesTls(socket: Socket, signal: AbortSignal): Promise<boolean> {
   const secured = connectTls({ socket, rejectUnauthorized: false });
   return once(secured, 'secureConnect', { signal }).then(

@@ -17,16 +17,16 @@ export interface PostRequest {
   readonly body: string | Uint8Array;
 }
 
-/** Resolves where the receiver has taken it; rejects with what it said instead. */
+/** Resolves if the receiver accepts the request, and rejects with its error otherwise. */
 export type SendPost = (post: PostRequest, signal: AbortSignal) => Promise<void>;
 
-/** Resolves with the start of the answer that accepts it. */
+/** Like `SendPost`, but resolves with the start of the response body. */
 export type AskPost = (post: PostRequest, signal: AbortSignal) => Promise<string>;
 
-/** The receiver has answered with another status than 200 to 299. */
+/** The receiver responded with a status outside 200 to 299. */
 export class PostRefusal extends Error {
   readonly status: number;
-  /** By its `Retry-After`; null: it did not say. */
+  /** The delay from `Retry-After`, or null. */
   readonly pauseMs: number | null;
 
   constructor(text: string, status: number, pauseMs: number | null = null) {
@@ -37,25 +37,25 @@ export class PostRefusal extends Error {
 }
 
 const TOO_MANY = 429;
-/** A try ends after 20 s. */
+/** Must fit in a delivery attempt, which times out after 20 s. */
 const PAUSE_MS_MAX = 10_000;
 const PAUSE_MS_MIN = 50;
 
-/** Of an answer that refuses: enough to say why. */
+/** How much of an error response is read. */
 const REASON_BYTES = 300;
-/** Limit for an answer that accepts and is read. */
+/** How much of a successful response `askPost` reads. */
 const ANSWER_BYTES = 4_000;
-/** Of an answer that accepts: nobody reads it, and it may never end. */
+/** How long an unneeded response body is drained. It may never end. */
 const REST_MS = 2_000;
 
-/** If the receiver asks for a short pause, as Slack does after some messages a second, the same try goes on after it. */
+/** Retries once after a 429 with a short `Retry-After`, which Slack sends above a few messages per second. */
 export async function sendPost(post: PostRequest, signal: AbortSignal): Promise<void> {
   const response = await exchange(post, signal).catch((error: unknown) => {
     const { status = 0, pauseMs = null } = error instanceof PostRefusal ? error : {};
     if (status !== TOO_MANY || pauseMs === null || pauseMs > PAUSE_MS_MAX) throw error;
     return pause(Math.max(PAUSE_MS_MIN, pauseMs), undefined, { signal }).then(() => exchange(post, signal));
   });
-  // Read on for a while: some programs stop their work if the client has gone.
+  // Drain the response for a while: some servers abort their work when the client disconnects.
   addAbortSignal(AbortSignal.timeout(REST_MS), response.resume());
 }
 
@@ -64,8 +64,8 @@ export async function askPost(post: PostRequest, signal: AbortSignal): Promise<s
 }
 
 /**
- * Over a connection of its own, so that no message is lost or doubled by one that its server closes just then. It follows no
- * redirects: they would make a GET of it, which most receivers answer without having read a message.
+ * Uses a new connection, so that a server closing an idle one cannot lose or duplicate a notification. Redirects are
+ * not followed: they would turn the request into a GET, which most receivers acknowledge without reading it.
  */
 function exchange({ method, url, headers, body }: PostRequest, signal: AbortSignal): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
@@ -100,7 +100,7 @@ function exchange({ method, url, headers, body }: PostRequest, signal: AbortSign
   });
 }
 
-/** The path may be a secret, and the reason is shown. */
+/** Describes a redirect target without its path, which may be a secret. */
 function placeOf(location: string, url: URL): string {
   const { origin = 'elsewhere' } = URL.canParse(location, url.href) ? new URL(location, url) : {};
   return origin === url.origin ? 'at another path' : `at ${origin}`;
@@ -115,18 +115,18 @@ async function readStart(response: IncomingMessage, bytesMax: number): Promise<s
   return text;
 }
 
-/** Some servers repeat the path: `Cannot POST /services/…`. */
+/** Hides the URL path, which may be a secret, if the server echoes it: `Cannot POST /services/…`. */
 function withoutPath(text: string, { pathname }: URL): string {
   const shown = text.replace(/[^\s<>"']*\/[^\s<>"']*/g, (word) => (word.includes(pathname) ? '…' : word));
   return oneLine(shown.slice(0, REASON_BYTES));
 }
 
-/** Else Node takes the name from a `Host` header, which may be that of a virtual host without a certificate. */
+/** Otherwise Node takes the SNI name from a `Host` header, which may be a virtual host without a certificate. */
 function serverName({ hostname }: URL): { readonly servername?: string } {
   return isIP(hostname.replace(/^\[|\]$/g, '')) === 0 ? { servername: hostname } : {};
 }
 
-/** Of two with one name the last counts. */
+/** The last of several headers with the same name wins. */
 function headersOf(headers: Headers, body: PostRequest['body']): Record<string, string | number> {
   const named = new Map(headers.map(([name, value]) => [name.toLowerCase(), [name, value] as const]));
   named.set('content-length', ['Content-Length', String(Buffer.byteLength(body))]);

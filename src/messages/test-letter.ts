@@ -1,16 +1,16 @@
 import { type Letter, type LetterSender, writeLetter } from './letter.ts';
 import type { Message } from './message.ts';
 
-/** In place of a happening, for templates and events. */
+/** The event type that templates and JSON events show for a test. */
 export const TEST = 'test';
 
-/** Says nothing of any run, so that no watchdog takes it for one. */
+/** A test refers to no run, so that heartbeat monitors do not count it as one. */
 export function testLetter(job: Message['job'] | null, atMs: number, sender: LetterSender): Letter {
   const title = job === null ? 'A test of messages' : `A test of the messages about ${job.name}`;
   return noticeLetter({ title, happening: TEST, job }, atMs, sender);
 }
 
-/** About no run: `happening` is for templates and events alone. */
+/** Renders a notice that concerns no run. Its event type appears only in templates and JSON events. */
 export function noticeLetter(
   notice: { readonly title: string; readonly happening: string; readonly job?: Message['job'] | null },
   atMs: number,

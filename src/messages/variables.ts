@@ -1,12 +1,12 @@
-/** The values of the variables that templates have, for messages and for processors. */
+/** Computes the template variables for notifications and processors. */
 import { writeInstantIn } from '../jobs/instant.ts';
 import type { Variables } from '../jobs/options/message-variables.ts';
 import { UTC, type Zones } from '../jobs/zone.ts';
 
-/** The server that sends. */
+/** The sending server. */
 export interface Sender {
   readonly nodeName: string;
-  /** Without a slash at its end. */
+  /** Has no trailing slash. */
   readonly publicUrl: string;
   readonly zones: Zones;
 }
@@ -50,7 +50,7 @@ export function variablesOf(source: VariableSource, { nodeName, publicUrl, zones
   };
 }
 
-/** `run` '': to the job. */
+/** Returns the web UI link to a run, or to the job if `run` is ''. */
 export function linkTo(publicUrl: string, job: string, run: string): string {
   const ofRun = run === '' ? '' : `/runs/${encodeURIComponent(run)}`;
   return `${publicUrl}/ui/jobs/${encodeURIComponent(job)}${ofRun}`;

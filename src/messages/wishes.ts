@@ -1,6 +1,6 @@
 /**
- * Which messages somebody wants. The state writes rows for nothing else, so a cluster that tells nobody pays nothing. `apply` asks
- * here, so an answer may change with a feature level alone.
+ * Decides who subscribes to a notification. The state writes rows only for notifications with a subscriber, so unused
+ * notifications cost nothing. `apply` calls this code, so its results may change only with a feature level.
  */
 
 import { addressesIn } from '../jobs/addresses.ts';
@@ -9,37 +9,38 @@ import type { Notify } from '../jobs/notify.ts';
 import { meetsTag } from '../jobs/placement.ts';
 import type { Message } from './message.ts';
 
-/** What one rule of the servers asks for. Plain data, which the leader notes in the state. */
+/** One subscription from the servers' rules. The leader stores it in the state. */
 export interface Wish {
   readonly happenings: readonly Happening[];
-  /** Labels that the job must have, written as jobs name the tags of nodes: `prod`, `prod|staging`, `!test`. */
+  /** Labels that the job must have, in the syntax of tag selectors: `prod`, `prod|staging`, `!test`. */
   readonly labels: Readonly<Record<string, string>>;
-  /**
-   * `people` read some messages an hour and then a summary. `programs`, such as a watchdog that counts successes, need each one.
-   */
+  /** `people` get a limited number per hour, then a summary. `programs`, such as heartbeat monitors, get every one. */
   readonly readers: Readers;
-  /** The name of a receiver, a mail address, or `owner`. The state keeps no other than `owner`, which jobs without an address lack. */
+  /**
+   * A receiver name, an email address, or `owner`. The state stores only `owner`, which does not match jobs without an
+   * owner address.
+   */
   readonly to?: string;
-  /** Only for jobs without a `notify` of their own. */
+  /** Applies only to jobs without a `notify` field. */
   readonly isDefault?: true;
-  /** Only for jobs whose own `notify` names this receiver. */
+  /** Applies only to jobs whose `notify` field lists this receiver. */
   readonly receiver?: string;
 }
 
-/** Of a job: the address in its `owner_email`. */
+/** The recipient that stands for a job's `owner_email`. */
 export const OWNER = 'owner';
 
 export type Readers = 'people' | 'programs';
 
-/** What goes wrong, and its end: for rules and jobs that name no happenings. */
+/** The default event types: problems and recovery from them. */
 export const PROBLEMS: readonly Happening[] = ['failed', 'recovered', 'missed', 'slow', 'not-started', 'not-succeeded'];
 
-/** What mail addresses get. */
+/** The defaults for email addresses. */
 export const BY_MAIL = { readers: 'people', happenings: PROBLEMS } as const;
 
 type ToldJob = Pick<Message['job'], 'labels' | 'ownerEmail' | 'notify'>;
 
-/** A summary is for those who want what it sums up, and the end of something for those who were told of it. */
+/** A summary goes to subscribers of the summarised type (`summed`), a recovery only to those who also get `endOf`. */
 export interface Subject {
   readonly happening: Happening;
   readonly summed?: Happening | undefined;
@@ -49,8 +50,9 @@ export interface Subject {
 type Wanted = Pick<Wish, 'happenings' | 'readers' | 'to'>;
 
 /**
- * Who wants a message, by the rules of the servers and by what the job says itself. The state asks whether there is anybody, the
- * messenger who it is: a message that nobody receives must not count among those that people get in an hour.
+ * Returns the subscriptions that match, from the servers' rules and the job's `notify` field. The state checks whether
+ * there are any, so that a notification without recipients does not count towards the hourly limit. The notifier uses
+ * them to find the recipients.
  */
 export function wishesFor(wishes: readonly Wish[], subject: Subject, job: ToldJob): readonly Wanted[] {
   const { notify, labels } = job;
@@ -64,7 +66,7 @@ export function wishesFor(wishes: readonly Wish[], subject: Subject, job: ToldJo
   );
 }
 
-/** A run that waits for long was missed in earlier releases, and is still in time for the next nominal time. */
+/** Subscribers to `missed` also get `waiting`, because older releases reported long-waiting runs as missed. */
 function wants(happenings: readonly Happening[], happening: Happening): boolean {
   return happenings.includes(happening) || (happening === 'waiting' && happenings.includes('missed'));
 }

@@ -18,7 +18,7 @@ export async function sendByHttp(
   );
 }
 
-/** Names as in the answers of the API. */
+/** Field names match the API's responses. */
 function writeResult({ execution, output }: Result) {
   const { id, job, run, attempt, node, outcome, exitCode, scheduledAtMs, startedMs, finishedMs } = execution;
   return {

@@ -1,4 +1,4 @@
-/** What processors are given: an execution that has ended, with its whole output. */
+/** The input of an output processor: a finished execution with its full output. */
 import type { Log } from '../../base/telemetry.ts';
 import type { Variables } from '../../jobs/options/message-variables.ts';
 import type { OutputDue } from '../message.ts';
@@ -6,18 +6,18 @@ import type { Tools } from '../receivers/receiver.ts';
 
 export interface Result {
   readonly execution: OutputDue;
-  /** All that is stored of it. */
+  /** The full stored output. */
   readonly output: string;
   readonly variables: Variables;
 }
 
 export interface ProcessorTools extends Pick<Tools, 'post' | 'now' | 'secret'> {
   readonly log: Log;
-  /** Of the server. */
+  /** The server's environment variables. */
   readonly environment: Readonly<Record<string, string | undefined>>;
 }
 
-/** Resolves once the output is there; rejects with the reason. */
+/** Resolves once the output is delivered, and rejects with the reason otherwise. */
 export type Processor<Options> = (
   options: Options,
   result: Result,

@@ -21,12 +21,14 @@ const DONE_BY: { readonly [Name in ProcessorName]: Processor<OptionsOf<Name>> } 
   http: sendByHttp,
 };
 
-/** `given`: as the job has them. Null: the processor does nothing, as a warning said when the job was put. */
+/**
+ * `given` holds the job's options. Returns null for an unknown or misconfigured processor; saving the job warned of it.
+ */
 export function openProcessor(name: string, given: Readonly<Record<string, string>>): OpenProcessor | null {
   if (!isProcessor(name)) return null;
   const read = readProcessor(name, PROCESSORS[name], given);
   if (read.type === 'faults') return null;
-  // The options of `name` belong to the code of `name`.
+  // Safe cast: the options and the implementation were looked up by the same name.
   const process = DONE_BY[name] as Processor<unknown>;
   return (...rest) => process(read.options, ...rest);
 }

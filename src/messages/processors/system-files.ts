@@ -6,8 +6,8 @@ import type { ProcessorTools, Result } from './processor.ts';
 const DKRON_FOLDER = '/var/log/dkron';
 
 /**
- * The one write that is under way. A network share that hangs keeps its thread, and the process has only four for all files, the
- * log of the cluster included.
+ * The write in progress. Writes are serialised because a hung network share blocks a thread, and the process has only
+ * four for all file I/O, including the Raft log.
  */
 let present: Promise<void> | null = null;
 
@@ -26,7 +26,7 @@ export async function writeFiles(
   await present;
 }
 
-/** Whoever reads the folder finds whole files only. */
+/** Writes and renames, so that readers never see a partial file. */
 async function writeWhole(directory: string, { execution, output }: Result): Promise<void> {
   await mkdir(directory, { recursive: true });
   const path = join(directory, `${execution.id}.log`);

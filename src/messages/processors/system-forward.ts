@@ -8,11 +8,11 @@ export interface ForwardedEvent {
   readonly tag: string;
   readonly atMs: number;
   readonly record: Readonly<Record<string, string>>;
-  /** The server answers with it once it has the event. */
+  /** The server echoes this ID to acknowledge the event. */
   readonly chunk: string;
 }
 
-/** One event by the forward protocol of Fluentd and Fluent Bit, version 1. */
+/** Sends one event with version 1 of the Forward protocol of Fluentd and Fluent Bit. */
 export function forward({ host, port, tag, atMs, record, chunk }: ForwardedEvent, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const socket = createConnection({ host, port, autoSelectFamilyAttemptTimeout: ADDRESS_MS });
@@ -30,7 +30,7 @@ export function forward({ host, port, tag, atMs, record, chunk }: ForwardedEvent
   });
 }
 
-/** MessagePack, as much of it as Fluentd's forward protocol asks for. */
+/** The subset of MessagePack that the Forward protocol needs. */
 type Packed = string | number | readonly Packed[] | { readonly [key: string]: Packed };
 
 function pack(value: Packed): Buffer {
@@ -44,7 +44,7 @@ function pack(value: Packed): Buffer {
   return Buffer.concat([head(0xdf, entries.length), ...entries.flat().map(pack)]);
 }
 
-/** The kind, and a whole number below 2^32 behind it. */
+/** A type byte followed by an unsigned 32-bit integer. */
 function head(kind: number, count: number): Buffer {
   const bytes = Buffer.alloc(5, kind);
   bytes.writeUInt32BE(count, 1);
@@ -57,7 +57,7 @@ function isList(value: Packed): value is readonly Packed[] {
 
 const PORT = 24_224;
 
-/** The record has Dkron's fields, and the execution. */
+/** The record has Dkron's fields plus the execution ID. */
 export async function sendToFluent(
   _options: unknown,
   { execution, output }: Result,

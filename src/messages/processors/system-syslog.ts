@@ -4,14 +4,14 @@ import { oneLine } from '../plain-text.ts';
 import type { Result } from './processor.ts';
 
 /**
- * A message for syslog has 1,024 bytes at most, with its time and host (RFC 3164, 4.1). `logger` would cut off the rest, which then
- * stands there without its job.
+ * A syslog message is limited to 1,024 bytes, including time and host (RFC 3164, 4.1). `logger` would split a longer
+ * line, leaving the remainder without its job name.
  */
 const LINE_BYTES_MAX = 900;
 
 /**
- * By the command `logger`, which every Linux has: the socket of syslog takes datagrams, and Node cannot send these. Each line goes
- * alone, behind the name of its job.
+ * Writes each line to syslog, prefixed with the job name. Uses the `logger` command, because Node cannot write to Unix
+ * datagram sockets.
  */
 export async function writeSyslog(
   { socket }: { readonly socket: string },
@@ -27,28 +27,28 @@ export async function writeSyslog(
     .map((piece) => `${name}${piece}\n`)
     .join('');
   const words = ['-t', 'carillon', '-p', 'cron.info', ...(socket.trim() === '' ? [] : ['-u', socket.trim()])];
-  // Else `logger` drops the lines without a word if nobody listens there.
+  // Without this option, `logger` silently drops lines if the socket has no listener.
   let complaint = await runLogger(['--socket-errors=on', ...words], input, signal);
-  // BusyBox, which took nothing yet, has no such option.
+  // BusyBox lacks the option, and fails before it has logged anything.
   if (complaint.includes('unrecognized option')) complaint = await runLogger(words, input, signal);
   if (complaint !== '') throw new Error(complaint);
 }
 
-/** Gives what went wrong; '' for nothing. */
+/** Returns the error message, or '' on success. */
 async function runLogger(words: readonly string[], input: string, signal: AbortSignal): Promise<string> {
   const logger = spawn('logger', words, { stdio: ['pipe', 'ignore', 'pipe'], signal });
   const ended = new Promise<number | null>((resolve, reject) => {
     logger.on('error', reject);
     logger.on('close', resolve);
   });
-  // It may end before it has read all.
+  // `logger` may exit before reading all input.
   logger.stdin.on('error', () => {});
   logger.stdin.end(input);
   const [code, said] = await Promise.all([ended, text(logger.stderr)]);
   return oneLine(said) || (code === 0 ? '' : `logger: exit code ${code}`);
 }
 
-/** Cut between characters. */
+/** Splits at character boundaries. */
 function inPieces(line: string, bytesMax: number): readonly string[] {
   if (Buffer.byteLength(line) <= bytesMax) return [line];
   const pieces = [''];

@@ -1,4 +1,4 @@
-/** What a receiver of messages is, and what it needs of the world. The table of all kinds is in `receivers.ts`. */
+/** The interface of a receiver (a notification channel). `receivers.ts` lists all receiver types. */
 import type { Fault } from '../../base/errors.ts';
 import { withNearestName } from '../../base/nearest-name.ts';
 import type { Happening } from '../../jobs/happening.ts';
@@ -8,31 +8,31 @@ import type { Letter } from '../letter.ts';
 import type { SendPost } from '../system-post.ts';
 import type { Readers } from '../wishes.ts';
 
-/** Resolves once the receiver has the message; rejects with the reason, in words without secrets. */
+/** Resolves once the notification is delivered. Rejects with a reason that is free of secrets. */
 export type Send = (letter: Letter, tools: Tools, signal: AbortSignal) => Promise<void>;
 
 export interface Tools {
   readonly post: SendPost;
   readonly publish: (subject: string, payload: string, signal: AbortSignal) => Promise<void>;
-  /** In ms since 1970. */
+  /** Returns ms since the Unix epoch. */
   readonly now: () => number;
-  /** The key that signs requests, if the receiver has none of its own; '' for none. */
+  /** The signing key for receivers without their own; '' for none. */
   readonly secret: string;
-  /** The name of the cluster. */
+  /** The cluster name. */
   readonly cluster: string;
 }
 
 export interface ReceiverKind {
-  /** For the manual. */
+  /** Description for the manual. */
   readonly does: string;
   readonly readers: Readers;
-  /** It receives these if a rule names none. */
+  /** The default event types, for rules without `on`. */
   readonly happenings: readonly Happening[];
   readonly options: OptionTable;
   readonly open: (given: Readonly<Record<string, string>>, place: string) => Opened;
 }
 
-/** A function, or what is wrong with the options. */
+/** The send function, or the validation errors of the options. */
 export type Opened = Send | readonly Fault[];
 
 export function receiverKind<Table extends OptionTable>(

@@ -32,7 +32,7 @@ const WEBHOOK = receiverKind({
   },
 });
 
-/** By the `type` of a receiver in the file of rules. Mail is the one that needs no entry there: rules name addresses. */
+/** By `type` in the rules file. Email has no entry, because rules list addresses directly. */
 export const RECEIVERS: Readonly<Record<string, ReceiverKind>> = {
   slack: SLACK,
   webhook: WEBHOOK,

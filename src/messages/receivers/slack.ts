@@ -3,7 +3,7 @@ import type { Letter } from '../letter.ts';
 import { PROBLEMS } from '../wishes.ts';
 import { receiverKind } from './receiver.ts';
 
-/** Slack splits longer texts, in the middle of the output too. Discord refuses them. */
+/** Slack splits longer messages, even inside a code block. Discord rejects them. */
 const CHARACTERS_MAX = { slack: 4_000, discord: 2_000 };
 
 export const SLACK = receiverKind({
@@ -27,12 +27,12 @@ function slackText({ title, facts, output, variables }: Letter, charactersMax: n
   // A fence inside the output would end the block.
   const shown = withoutMarks(output.replaceAll('```', "'''"));
   const excess = head.length + open.length + shown.length + close.length - charactersMax;
-  // The cut may have gone through `&amp;`.
+  // Truncation may have split an entity such as `&amp;`.
   const end = excess > 0 ? shown.slice(excess).replace(/^[a-z]{0,3};/, '') : shown;
   return `${head}${open}${end}${close}`;
 }
 
-/** `@all` in the name of a job calls nobody. */
+/** Escapes markup and defuses mentions such as `@all`. */
 function asText(text: string): string {
   return withoutMarks(text).replace(/@(?=all|channel|here|everyone)/gi, '@\u200b');
 }

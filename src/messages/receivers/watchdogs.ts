@@ -1,4 +1,7 @@
-/** Services that wait for a sign of each run, and call people if none comes. They notice even a cluster that is gone as a whole. */
+/**
+ * Heartbeat monitors (dead man's switches): services that alert if a run's ping is missing, even if the whole cluster
+ * is down.
+ */
 import { sha256Hex } from '../../base/hash.ts';
 import type { Happening } from '../../jobs/happening.ts';
 import { addressTemplate } from '../../jobs/options/message-variables.ts';
@@ -22,10 +25,10 @@ const STATES: Readonly<Partial<Record<Happening, 'run' | 'complete' | 'fail'>>> 
 
 const PATHS = { run: '/start', complete: '', fail: '/fail' } as const;
 
-/** A repeat comes a minute later. */
+/** Shorter than the minute after which a delivery is retried. */
 const LATE_MS = 30_000;
 
-/** The end of the run may have arrived already: the service would take this for another run that does not end. */
+/** A late start ping may arrive after the end ping, and the service would take it for a new run that never ends. */
 function isLateStart({ happening, atMs, run }: Message, { now }: Pick<Tools, 'now'>): boolean {
   return happening === 'started' && (run?.state !== 'running' || now() - atMs > LATE_MS);
 }
@@ -41,15 +44,15 @@ export const HEALTHCHECKS = receiverKind({
     const state = STATES[letter.message.happening];
     address.pathname += state === undefined ? '/log' : PATHS[state];
     const { run } = letter.message;
-    // Else the end of one run would count for another that hangs beside it.
+    // Without a run ID, one run's end could be attributed to a concurrent run that hangs.
     if (run !== null) address.searchParams.set('rid', uuidOf(`${tools.cluster} ${run.id}`));
     await tools.post({ method: 'POST', url: address, headers: [], body: plainLetter(letter) }, signal);
   },
 });
 
-/** The same for each ping of a run. */
+/** Derives a stable UUID from the text. */
 function uuidOf(text: string): string {
-  // Version 8 of RFC 9562 leaves the digits to the program.
+  // UUID version 8 (RFC 9562) allows custom content.
   return sha256Hex(text).replace(/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*$/, '$1-$2-8$3-a$4-$5');
 }
 
