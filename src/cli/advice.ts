@@ -1,4 +1,4 @@
-/** Stands behind each mistake on the command line: which commands there are, or how this one is written, and which help says more. */
+/** Appends a hint to every usage error: the available subcommands or the command's syntax, and where to find help. */
 import type { Command } from 'commander';
 
 export function adviseOnMistakes(command: Command, path = command.name()): void {

@@ -1,28 +1,28 @@
-/** Exit codes of client commands. Those of `dev`, `server` and `agent` stand with them. */
+/** Exit codes of client commands and of nodes (`dev`, `server`, `agent`). */
 import { constants } from 'node:os';
 import type { ErrorCode } from '../base/errors.ts';
 
-/** The command itself failed: bad arguments, no connection, a refusal by the server. */
+/** The command itself failed: bad arguments, no connection, or a request that the server rejected. */
 export const CLIENT_FAILED = 125;
 
-/** For the parser of the command line, which also ends so after a help text. */
+/** Exit handler for the argument parser, which also calls it (with code 0) after printing help. */
 export function exitOnMistake({ exitCode }: { readonly exitCode: number }): never {
   process.exit(exitCode === 0 ? 0 : CLIENT_FAILED);
 }
 
 export const JOB_FAILED = 1;
-/** Of `carillon plan`. */
+/** Returned by `carillon plan`. */
 export const PLAN_HAS_CHANGES = 1;
 export const JOB_TIMED_OUT = 124;
 export const JOB_CANCELLED = 130;
-/** Ctrl-C while we waited: 128 and the number of SIGINT, as shells have it. */
+/** 128 + SIGINT, as shells report it. */
 export const INTERRUPTED = 130;
-/** The same of SIGTERM. */
+/** 128 + SIGTERM. */
 export const TERMINATED = 143;
 const SIGNAL_BASE = 128;
 const CODE_MAX = 255;
 
-/** What `job run` looks at in an execution of the answer. */
+/** The execution fields that determine the exit code of `job run`. */
 export interface EndedExecution {
   readonly id: string;
   readonly outcome: string | null;
@@ -30,7 +30,7 @@ export interface EndedExecution {
   readonly signal: string | null;
 }
 
-/** The highest of the last attempts of all targets; a run without executions goes by its state. */
+/** Returns the highest exit code among each target's last attempt. Without one, the run's state decides. */
 export function exitCodeOfRun(state: string, executions: readonly EndedExecution[]): number {
   if (state === 'succeeded') return 0;
   const codes = lastAttempts(executions).map(exitCodeOf);
@@ -39,7 +39,7 @@ export function exitCodeOfRun(state: string, executions: readonly EndedExecution
   return state === 'cancelled' ? JOB_CANCELLED : JOB_FAILED;
 }
 
-/** A run is judged by the last attempt of each target. */
+/** Returns the last attempt on each target; only these determine a run's outcome. */
 export function lastAttempts<Execution extends { readonly id: string }>(executions: readonly Execution[]): Execution[] {
   const last = new Map<string, { readonly attempt: number; readonly execution: Execution }>();
   for (const execution of executions) {
@@ -67,11 +67,11 @@ function exitCodeOf(execution: EndedExecution): number {
 interface ExitCode {
   readonly code: number;
   readonly meaning: string;
-  /** For the reference, in whose folder its links begin. */
+  /** Markdown for the reference; links are relative to `docs/reference/`. */
   readonly remedy?: string;
 }
 
-/** Of `dev`, `server` and `agent`, by what keeps them from starting or going on. */
+/** Exit codes of `dev`, `server` and `agent`, keyed by the code of the fatal error. */
 export const NODE_EXITS = {
   settings: {
     code: 2,
@@ -106,7 +106,7 @@ export const NODE_EXITS = {
   },
 } as const satisfies Readonly<Partial<Record<ErrorCode, ExitCode>>>;
 
-/** The others of a node, and those of client commands. */
+/** The remaining node exit codes, and those of client commands, for the reference. */
 export const OTHER_EXITS = {
   node: [
     { code: 0, meaning: 'the node stopped after a signal' },

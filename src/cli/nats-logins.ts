@@ -1,4 +1,4 @@
-/** Logins for the `nats-server` beside a server. All are derived from the cluster key. */
+/** Credentials for the `nats-server` that a server manages. All are derived from the cluster key. */
 import { createHmac } from 'node:crypto';
 
 interface Account {
@@ -7,11 +7,11 @@ interface Account {
 }
 
 export const DEFAULT_PUBLISHER = 'default';
-/** Too short for the random token in the inbox of another client, which has 22 characters. */
+/** Names are shorter than the 22-character random token in other clients' inboxes, so they cannot collide with one. */
 export const PUBLISHER_NAME = /^[a-z0-9][a-z0-9_-]{0,19}$/;
 export const PUBLISHER_NAMES = 'up to 20 lower-case letters, digits, - and _';
 
-/** Each key has a user of its own, since NATS knows one password for a user. */
+/** Each key gets its own user, because NATS allows only one password per user. */
 export function account(purpose: 'node' | 'route' | `publisher-${string}`, clusterKey: Uint8Array): Account {
   const derived = (text: string) => createHmac('sha256', clusterKey).update(`nats ${text}`).digest('hex');
   return { user: `${purpose}-${derived(`user ${purpose}`).slice(0, 8)}`, password: derived(purpose) };

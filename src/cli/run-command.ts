@@ -1,4 +1,4 @@
-/** All commands, and the one that was asked for. */
+/** Builds the command tree and runs the command given on the command line. */
 import { Command } from 'commander';
 import { compileEarly } from '../base/system-compiler.ts';
 import { adviseOnMistakes } from './advice.ts';
@@ -23,7 +23,7 @@ export async function runCommand(version: string): Promise<void> {
       'after',
       '\nStart here:\n  $ carillon dev                 one node, everything in it\n  $ carillon server --help       a server of a cluster\n  $ carillon job put --help      declare a job\n\nClient commands end with 125 if Carillon could not do what you asked, and say why.',
     );
-  // The code of other commands than the typed one is loaded for the help alone.
+  // To start quickly, load only the requested command. Help needs all of them.
   if (isClientCommand(word)) await registerClientCommand(program, word, next);
   else {
     const { agentCommand, devCommand, serverCommand } = await import('./node/node-commands.ts');

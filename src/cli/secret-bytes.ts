@@ -1,16 +1,18 @@
-/** What the bytes of a file that holds a secret mean, and what follows from the cluster key. */
+/**
+ * Parses the contents of secret files (tokens, keys, passwords, PEM), and derives the API token from the cluster key.
+ */
 import { createHmac } from 'node:crypto';
 import { decodeText } from '../base/text.ts';
 
-/** A text says what is wrong with the file. */
+/** A string describes what is wrong with the file. */
 export type Reading<Value> = { readonly value: Value } | string;
 
-/** The API token of a cluster that was given none: the same on all servers, and no way back to the key. */
+/** Derives the default API token. It is the same on all servers and does not reveal the key. */
 export function tokenOfKey(clusterKey: Uint8Array): string {
   return createHmac('sha256', clusterKey).update('api token').digest('hex');
 }
 
-/** What nobody can guess has at least so many bytes. */
+/** Shorter secrets could be guessed. */
 export const SECRET_BYTES_MIN = 16;
 
 export function readToken(bytes: Uint8Array): Reading<string> {
@@ -19,7 +21,10 @@ export function readToken(bytes: Uint8Array): Reading<string> {
   return token.length < SECRET_BYTES_MIN ? tooShort(token.length) : { value: token };
 }
 
-/** Any bytes are a key. One of ASCII characters is the same on every node, however an editor there has saved it. */
+/**
+ * A key may be any bytes. An ASCII key is decoded first, so that it is the same on every node whichever encoding an
+ * editor saved it in.
+ */
 export function readKey(bytes: Uint8Array): Reading<Uint8Array> {
   const text = textOf(bytes) ?? '';
   const isAscii = /^[\t\n\r\x20-\x7e]+$/.test(text);
@@ -34,7 +39,7 @@ export function readPassword(bytes: Uint8Array): Reading<string> {
   return password === '' ? 'is empty' : { value: password };
 }
 
-/** Looked at here: the client of NATS would say it at each of its tries, for ever. */
+/** Validated up front, because the NATS client would retry with bad credentials forever. */
 export function readCredentials(bytes: Uint8Array): Reading<Uint8Array> {
   const text = textOf(bytes) ?? '';
   const isComplete = text.includes('-----BEGIN NATS USER JWT-----') && text.includes('-----BEGIN USER NKEY SEED-----');
@@ -46,7 +51,7 @@ export function readCredentials(bytes: Uint8Array): Reading<Uint8Array> {
 export function readPem(bytes: Uint8Array): Reading<string> {
   const text = Buffer.from(bytes).toString('latin1');
   if (/^-----BEGIN [A-Z0-9 ]+-----/m.test(text)) return { value: text };
-  // OpenSSL reads the file itself, and finds nothing behind a byte-order mark or in UTF-16.
+  // OpenSSL reads the file itself, and cannot handle a byte-order mark or UTF-16.
   const isMarked = /^-----BEGIN /m.test(textOf(bytes) ?? '');
   return isMarked ? 'is PEM with a byte-order mark: save it as plain ASCII' : 'is not PEM';
 }
@@ -55,7 +60,9 @@ function tooShort(length: number): string {
   return `holds ${length} bytes, which can be guessed: make one with openssl rand -hex 32`;
 }
 
-/** Undefined: no text. Which byte is wrong is not told, since it belongs to a secret. */
+/**
+ * Returns undefined if the bytes are not text. The decoding error is dropped because it would reveal part of a secret.
+ */
 function textOf(bytes: Uint8Array): string | undefined {
   try {
     return decodeText(bytes, 'the file');
@@ -64,7 +71,7 @@ function textOf(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** The end of a line belongs to the editor that wrote the file, not to the secret. */
+/** A trailing newline comes from the editor and is not part of the secret. */
 function withoutLineEnd(text: string): string {
   return text.replace(/[\r\n]+$/, '');
 }

@@ -1,6 +1,6 @@
 import { percentDecoded } from '../../base/percent-text.ts';
 
-/** Takes user and password out of an address, for a header: `fetch` refuses addresses that have them. */
+/** Removes the credentials from a URL and returns them as a header, because `fetch` rejects URLs that contain them. */
 export function takeLogin(url: URL): Readonly<Record<string, string>> {
   const { username, password } = url;
   const login = Buffer.from(`${percentDecoded(username)}:${percentDecoded(password)}`).toString('base64');

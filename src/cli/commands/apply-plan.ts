@@ -1,4 +1,4 @@
-/** Writes what a plan says, and nothing that somebody has changed since. */
+/** Applies a plan. Jobs that have changed since the plan was made are left untouched. */
 import type { PutOutcome } from '../../api/rows/job-answers.ts';
 import { CodedError } from '../../base/errors.ts';
 import { failureOf, isOfOneRequest, type Problem, parseItems } from '../../client/client.ts';
@@ -15,7 +15,7 @@ export interface Applied {
   readonly failed: number;
 }
 
-/** Each job that is refused is told; the others are written all the same. */
+/** Reports each rejected job and continues with the others. */
 export async function applyPlan(session: Session, { puts, removals }: JobPlan): Promise<Applied> {
   const documents = puts.map(documentOf);
   const paused = new Set(
@@ -35,7 +35,7 @@ export async function applyPlan(session: Session, { puts, removals }: JobPlan): 
       }
       if (documents.length > part.length) session.note(`${applied.stored} of ${documents.length} jobs are stored`);
     }
-    // A job may lose its last children by the changes above. After a failure it may still have them.
+    // Remove last: the updates above may detach a job's children. After a failed update it may still have some.
     for (const job of applied.failed > 0 ? [] : removals) {
       const failure = await remove(session, job);
       if (failure === undefined) applied.removed += 1;
@@ -58,13 +58,13 @@ export function sumOf({ stored, removed, failed }: Applied): string {
   return [`${count(stored)} stored`, ...others].join(', ');
 }
 
-/** With the version that the plan has seen. */
+/** Adds the job version that the plan was based on. */
 function documentOf({ found: { document }, planned }: PlannedPut): Document {
   const kept = planned.disabled === true ? { disabled: true } : {};
   return { ...document, ...kept, modified_index: planned.modified_index ?? null };
 }
 
-/** For each job why it was refused; undefined: it is stored. */
+/** Returns one entry per job: its error, or undefined if it was stored. */
 async function applyPart(session: Session, part: readonly Document[]): Promise<readonly (CodedError | undefined)[]> {
   const reply = await session.ask({ operation: 'apply', body: JSON.stringify(part) });
   const outcomes = parseItems(reply) as unknown as readonly PutOutcome[];
@@ -73,7 +73,7 @@ async function applyPart(session: Session, part: readonly Document[]): Promise<r
   );
 }
 
-/** One that is new here and held back where its file was written does not fire before it is held back here, too. */
+/** Creates a job that its file marks as paused, without letting it fire before the pause is set. */
 async function applyPaused(session: Session, document: Document): Promise<CodedError | undefined> {
   let isStored = false;
   const outcome = await putPaused(session, document, async (wanted) => {
@@ -89,7 +89,7 @@ async function remove({ ask }: Session, job: Document): Promise<CodedError | und
   try {
     await ask({ operation: 'delete', name: textOf(job['name']), ifMatch: `"${job['modified_index']}"` });
   } catch (error) {
-    // Somebody else has removed it.
+    // Already deleted.
     if (error instanceof CodedError && error.code === 'not-found') return undefined;
     if (error instanceof CodedError && isOfOneRequest(error)) return error;
     throw error;

@@ -1,4 +1,4 @@
-/** `carillon audit`: who did what. */
+/** `carillon audit`: lists or follows the audit log. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import type { Audited, AuditPage } from '../../api/rows/audit-answers.ts';
@@ -67,7 +67,7 @@ async function ask(session: Session, query: Query, limit: number) {
   return { next: page.next, items: page.items as readonly unknown[] as readonly Audited[] };
 }
 
-/** Until Ctrl-C. A server that restarts is waited for. */
+/** Polls until Ctrl-C, retrying across server restarts. */
 async function follow(session: Session, query: Query, first: number): Promise<number> {
   const asking = { ...session, ask: patient(session.ask, session.patience) };
   let { items, newest } = await pageOf(asking, { ...query, limit: String(first) });
@@ -78,7 +78,7 @@ async function follow(session: Session, query: Query, first: number): Promise<nu
   }
 }
 
-/** All of it, however much came since the last look. */
+/** Fetches all entries after the given one, across pages. */
 async function newsOf(
   session: Pick<Session, 'ask'>,
   query: Query,
@@ -98,7 +98,6 @@ async function pageOf({ ask }: Pick<Session, 'ask'>, query: Query): Promise<Audi
   return parseReply(await ask({ operation: 'audit', query })) as unknown as AuditPage;
 }
 
-/** A line of JSON for each. */
 function linesOf(items: readonly Audited[]): string {
   return items.map((item) => `${JSON.stringify(item)}\n`).join('');
 }

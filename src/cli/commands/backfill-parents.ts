@@ -1,4 +1,7 @@
-/** The run of a backfill waits for no parent. So a backfill of many jobs sees to it that none runs before what it follows. */
+/**
+ * Dependency order for a backfill of several jobs. Backfill runs do not wait for parents, so the command must run
+ * parents first.
+ */
 import type { MissedLine } from '../../api/rows/job-answers.ts';
 import { CodedError } from '../../base/errors.ts';
 import { isOfOneRequest, parseItems, parseReply } from '../../client/client.ts';
@@ -11,8 +14,8 @@ import { type MissedFlags, missedLines } from './missed-lines.ts';
 type Asking = Pick<Session, 'ask' | 'note'>;
 
 /**
- * Jobs that may be filled side by side. A parent starts its children, and afterwards some of them have nothing to make up for. Jobs that
- * lack a parent come last: any of the others may start it.
+ * Groups jobs into waves that can be backfilled in parallel. A parent's run triggers its children, which may leave them
+ * nothing to backfill. Jobs with an unmet dependency come last, because any other job may trigger that parent.
  */
 export function wavesOf(lines: readonly MissedLine[]): readonly (readonly MissedLine[])[] {
   const lacking = lines.filter((line) => line.lacking_parents.length > 0);
@@ -24,14 +27,14 @@ function* parentsBeforeChildren(lines: readonly MissedLine[]): Generator<readonl
   for (let left = lines; left.length > 0; ) {
     const names = new Set(left.map(({ job }) => job));
     const later = new Set(left.filter(({ parents }) => parents.some((parent) => names.has(parent))));
-    // Jobs that were changed between two pages of the list may seem to form a ring.
+    // Jobs that changed between two pages of the list can appear to form a cycle.
     if (later.size === left.length) later.clear();
     yield left.filter((line) => !later.has(line));
     left = [...later];
   }
 }
 
-/** The parents that a job lacks once the chains above it have come to their end. */
+/** Waits for upstream runs to finish, then returns the job's dependencies that are still unmet. */
 export async function stillLacking(session: Asking, line: MissedLine, flags: MissedFlags): Promise<readonly string[]> {
   if (line.lacking_parents.length === 0) return [];
   await untilChainsEnded(session, line.lacking_parents, new Set());
@@ -39,7 +42,7 @@ export async function stillLacking(session: Asking, line: MissedLine, flags: Mis
   return now?.lacking_parents ?? [];
 }
 
-/** From the top down, since each end starts the next run. */
+/** Waits for ancestors first, because each finished run triggers the next. */
 async function untilChainsEnded(session: Asking, names: readonly string[], seen: Set<string>): Promise<void> {
   for (const name of names) {
     if (seen.has(name)) continue;
@@ -48,18 +51,18 @@ async function untilChainsEnded(session: Asking, names: readonly string[], seen:
       await untilChainsEnded(session, parentsIn(parseReply(await session.ask({ operation: 'get', name }))), seen);
       await untilChildEnded(session, name);
     } catch (error) {
-      // The job or its run is gone, or the token may not see it.
+      // The job or its run was deleted, or the token cannot access it.
       if (!(error instanceof CodedError && isOfOneRequest(error))) throw error;
     }
   }
 }
 
-/** The list of a job's runs begins with the open ones. */
+/** Active runs are listed first. */
 const RUNS_MAX = 100;
-/** A run that has found no place within this time may wait for days. */
+/** Stop waiting for a run that is still pending after this long: it could wait for days. */
 const PENDING_MS_MAX = 30_000;
 
-/** Waits for the newest open run of a job that a parent has started. */
+/** Waits for the job's newest active run that a parent triggered. */
 async function untilChildEnded(session: Asking, name: string): Promise<void> {
   const query = { _end: String(RUNS_MAX), consistent: 'true' };
   const runs = parseItems(await session.ask({ operation: 'runs', name, query }));

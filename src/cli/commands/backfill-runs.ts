@@ -1,6 +1,6 @@
 /**
- * The runs of a backfill: one for each time of a job, the oldest first. The record of the job has these times, or its schedule names
- * them today.
+ * Finds the scheduled times to backfill, from the job's history or from its current schedule, and runs the job once for
+ * each, oldest first.
  */
 import type { MissedLine } from '../../api/rows/job-answers.ts';
 import { counted } from '../../base/counted.ts';
@@ -12,7 +12,7 @@ import type { RunAnswer } from './ended-run.ts';
 import type { Document } from './job-file.ts';
 import { type MissedFlags, type MissedWish, missedLines } from './missed-lines.ts';
 
-/** Most runs end within the first call. */
+/** Most runs finish within the first request. */
 const FIRST_WAIT = '5s';
 
 export interface Filled {
@@ -24,11 +24,11 @@ export interface Filled {
 export interface Outcome {
   readonly succeeded: number;
   readonly failed: number;
-  /** Not begun, since somebody has paused the job meanwhile. */
+  /** Runs not started because the job was paused during the backfill. */
   readonly left: number;
 }
 
-/** `tell` hears of each run at its end. */
+/** Runs the job for each time, and reports each run when it finishes. */
 export async function fillTimes(
   session: Session,
   name: string,
@@ -47,7 +47,7 @@ export async function fillTimes(
       counts.left -= 1;
       counts[filled.state === 'succeeded' ? 'succeeded' : 'failed'] += 1;
       tell({ time, ...filled });
-      // Whoever pauses a job before its backfill means it to run; whoever does so meanwhile wants no more runs.
+      // A pause that predates the backfill is ignored; a later one stops it.
       isPaused ||= Date.parse(String((job['paused'] as Document | null | undefined)?.['since'])) > beganMs;
     }
   };
@@ -61,7 +61,8 @@ export function leftText(name: string, left: number): string {
 
 async function runFor(session: Session, name: string, time: string) {
   const body = JSON.stringify({ scheduled_at: time });
-  // Runs that end beside this one may push it out of `keep_runs`: only a call that is open at its end always learns the end.
+  // Wait in the same request: concurrent runs could evict this one (`keep_runs`) before a second request sees its
+  // result.
   const job = parseReply(await session.ask({ operation: 'run', name, body, query: { timeout: FIRST_WAIT } }));
   const { id, ...run } = job['run'] as RunAnswer;
   const state = run.executions === undefined ? await endOf(session, id) : run.state;
@@ -72,14 +73,14 @@ async function endOf(session: Session, id: string): Promise<string> {
   try {
     return (await lookUntilEnded(session, id, Number.POSITIVE_INFINITY)).run.state;
   } catch (cause) {
-    // It has ended between two questions, and is no longer kept.
+    // The run finished between two polls and has already been evicted.
     if (cause instanceof CodedError && cause.code === 'not-found') return 'unknown';
     throw cause;
   }
 }
 
 export const TIMES_MAX = 10_000;
-/** Of one answer. */
+/** Page size. */
 const PREVIEW_MAX = 100;
 const NAMED_MAX = 1_000;
 
@@ -88,7 +89,7 @@ export interface Stretch {
   readonly toMs: number;
 }
 
-/** The times that a line counts, one by one, oldest first. */
+/** Lists the individual times that a summary counts, oldest first. */
 export async function recordedTimes(
   session: Pick<Session, 'ask'>,
   whole: MissedLine,
@@ -100,14 +101,14 @@ export async function recordedTimes(
   for (let toMs = Date.parse(String(last)); times.length < count; toMs = Date.parse(times.at(-1) as string) - 1) {
     const wish = { ...wishFor(whole, flags), to: String(toMs) };
     const [line] = await missedLines(session, wish, { times: String(NAMED_MAX), limit: '1' });
-    // Another backfill may have run the rest meanwhile.
+    // A concurrent backfill may have run the rest.
     if (line === undefined || line.times.length === 0) break;
     times.push(...line.times);
   }
   return times.reverse();
 }
 
-/** Asks again for the times of a line. */
+/** Builds the query for exactly the period of a summary. */
 export function wishFor({ job: name, first, last }: MissedLine, flags: MissedFlags): MissedWish {
   return { ...flags, name, from: String(Date.parse(String(first))), to: String(Date.parse(String(last))) };
 }
@@ -121,7 +122,7 @@ export function mustNotBeTooMany(count: number, whose: string): void {
   );
 }
 
-/** As the schedule of today names them, oldest first. */
+/** Lists the times of the job's current schedule within a period, oldest first. */
 export async function namedTimes(
   { ask }: Session,
   name: string,

@@ -1,4 +1,4 @@
-/** `carillon backup`: a copy of the running cluster as a file. */
+/** `carillon backup`: downloads a backup of the running cluster, and inspects existing backups. */
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
@@ -49,7 +49,7 @@ async function takeBackup(session: Session, flags: BackupFlags, target: string):
     throw new CodedError('invalid', 'a backup is no text for a terminal: name a file, or lead the output into one');
   if (isS3(target))
     throw new CodedError('invalid', `${target}: this command writes files; servers write to S3 with --backup-dir`);
-  // Before the servers do any work for it.
+  // Fail before the servers do any work.
   mustBeFree(target, flags);
   const fields = { jobs_only: flags.jobsOnly?.toString(), outputs: flags.outputs?.toString() };
   const file = await client.download({ operation: 'backup', query: given(fields) });
@@ -72,7 +72,7 @@ async function takeBackup(session: Session, flags: BackupFlags, target: string):
     session.note(isJson ? JSON.stringify(contentsJson(contents)) : contentsText(contents).trimEnd());
     return 0;
   }
-  // Their own way to end a process would leave the half of a file.
+  // The default signal handlers skip exit hooks, and would leave a partial file behind.
   process.once('SIGINT', () => process.exit(INTERRUPTED));
   process.once('SIGTERM', () => process.exit(TERMINATED));
   const path = isDirectory(target) ? join(target, nameOf(file)) : target;
@@ -87,7 +87,7 @@ async function takeBackup(session: Session, flags: BackupFlags, target: string):
   return 0;
 }
 
-/** Writes on the way what the reader checks. */
+/** Writes each chunk as it passes through to the validating reader. */
 async function* copying(
   bytes: AsyncIterable<Uint8Array>,
   write: (bytes: Uint8Array) => Promise<void>,
@@ -117,14 +117,14 @@ function isDirectory(path: string): boolean {
   return existsSync(path) && statSync(path).isDirectory();
 }
 
-/** The server's proposal, of which only our own kind of name is taken. */
+/** Returns the file name that the server suggests, provided it matches our pattern. */
 function nameOf({ header }: ClientFile): string {
   const name = /filename="([\w-]+\.jsonl\.gz)"/.exec(header('Content-Disposition') ?? '')?.[1];
   if (name === undefined) throw new CodedError('invalid', 'the server proposes no name: name the file yourself');
   return name;
 }
 
-/** Backups that are there need no server. */
+/** Works offline, without a server. */
 function showCommand(): Command {
   const show = new Command('show')
     .description('check a backup, and say what it holds')
@@ -154,7 +154,7 @@ function listCommand(): Command {
   });
 }
 
-/** `--json` is a flag of `backup` too, which reads it first. */
+/** Reads global options too, because the parent `backup` command consumes `--json`. */
 function reads<Flags extends object>(
   command: Command,
   read: (from: string, flags: Flags) => Promise<{ readonly json: object; readonly text: string }>,

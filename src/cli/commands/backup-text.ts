@@ -1,4 +1,4 @@
-/** Backups in words. */
+/** Formats a backup's contents and the list of backups, as text and as JSON. */
 import type { BackupContents } from '../../backup/contents.ts';
 import { writeInstant } from '../../jobs/instant.ts';
 import { table, when } from './output.ts';
@@ -74,7 +74,7 @@ function some(count: number, noun: string): string {
 
 const SHOWN_EVERY_MS = 200;
 
-/** One line on a terminal, again and again. */
+/** A progress line that is redrawn in place on a terminal. */
 export class Progress {
   bytes = 0;
   readonly #isShown: boolean;

@@ -1,4 +1,4 @@
-/** `carillon calendar`: days and hours on which jobs that name a calendar do not run. */
+/** `carillon calendar`: manages calendars, the days and hours on which jobs do not run. */
 import type { Command } from 'commander';
 import { counted } from '../../base/counted.ts';
 import { type ClientReply, parseItems, parseReply } from '../../client/client.ts';

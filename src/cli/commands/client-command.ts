@@ -1,4 +1,4 @@
-/** What all client commands share: where the server is, how failures end, how answers are printed. */
+/** Shared by all client commands: connection flags, the session, error handling and response printing. */
 import { readFileSync } from 'node:fs';
 import { hostname, userInfo } from 'node:os';
 import { Command } from 'commander';
@@ -29,12 +29,12 @@ export interface ClientFlags extends Address {
   readonly json?: boolean;
 }
 
-/** A group such as `job`: mistakes in its arguments end with 125 as well. */
+/** Creates a command group such as `job`, whose usage errors also exit with status 125. */
 export function clientGroup(name: string, description: string): Command {
   return new Command(name).description(description).exitOverride(exitOnMistake);
 }
 
-/** The flags of every client command. */
+/** Adds the flags common to all client commands. */
 export function withClientFlags(command: Command): Command {
   return command
     .option('--url <url>', `http:// or nats:// address of a server (CARILLON_URL; default ${URL_DEFAULT})`)
@@ -47,19 +47,19 @@ export function withClientFlags(command: Command): Command {
     .option('--json', 'print the answer of the server as it came, and what fails as {"code", "message"} on stderr');
 }
 
-/** With notes for people who wait: what is printed stays fit for scripts. */
+/** A command's connection and output. Notes go to stderr, so that scripts can parse stdout. */
 export interface Session extends Voice {
   readonly client: Client;
   readonly isJson: boolean;
-  /** Belongs behind a command that is advised. */
+  /** The connection flags to append to a suggested command. */
   readonly where: string;
   readonly patience: Patience;
-  /** Warnings are told with their subject. */
+  /** Sends a request, throws if it is rejected, and prints any warning prefixed with the subject. */
   readonly ask: Ask;
   print(text: string): void;
 }
 
-/** For messages that advise to set one of them. */
+/** How error messages refer to the client options. */
 const NAMES: OptionNames = {
   url: '--url or CARILLON_URL',
   cluster: '--cluster or CARILLON_CLUSTER',
@@ -69,10 +69,10 @@ const NAMES: OptionNames = {
     'if the servers have --join and no --api-token-file: export CARILLON_TOKEN=$(carillon cluster token KEY_FILE)',
 };
 
-/** Servers leave fields at their default out of what they send to earlier command lines, which had no name. */
+/** Older CLI versions sent no user agent; for them, servers omit fields that have their default value. */
 const USER_AGENT = 'carillon';
 
-/** Runs an action with a client; its number is the exit code. Our own failures are a message and 125. */
+/** Connects and runs an action, whose result is the exit code. Errors are printed and exit with status 125. */
 export async function withSession(flags: ClientFlags, action: (session: Session) => Promise<number>): Promise<void> {
   for (const stream of [process.stdout, process.stderr]) stream.on('error', bearClosedOutput);
   const isJson = flags.json === true;
@@ -107,7 +107,7 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
       print: (text) => void process.stdout.write(text),
     });
   } catch (error) {
-    // With --json the message stays as the server wrote it.
+    // With --json, keep the server's message unchanged.
     fail(isJson || client === undefined ? error : await withMeantJob(error, { client, where }), flags);
   } finally {
     end.abort();
@@ -115,16 +115,16 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
   }
 }
 
-/** A busy machine, or a node that starts, may need as long. */
+/** Print a note after this long without a response. A busy or starting node can be this slow. */
 const SILENT_MS = 5_000;
-/** These wait for the end of a run, and say so themselves. */
+/** These operations block until a run finishes, and print their own notes. */
 const WAITING: ReadonlySet<string> = new Set(['run', 'run-get', 'run-stop', 'exec', 'batch']);
 
 function tellSlow(url: string, { note }: Pick<Voice, 'note'>): void {
   note(`still waits for an answer from ${withoutSecrets(url)}`);
 }
 
-/** What the command does with a session; its number is the exit code. */
+/** Sets a command's action, which gets a session and returns the exit code. */
 export function acts<Flags extends ClientFlags>(
   command: Command,
   action: (session: Session, flags: Flags, ...args: string[]) => Promise<number>,
@@ -135,7 +135,7 @@ export function acts<Flags extends ClientFlags>(
   });
 }
 
-/** For each of several names, whatever is wrong with another one. Gives the exit code. */
+/** Processes each item, continuing after errors that concern only that item. Returns the exit code. */
 export async function forEach<Item>(
   session: Session,
   items: readonly Item[],
@@ -155,8 +155,8 @@ export async function forEach<Item>(
 }
 
 /**
- * The command asks one question, or one for each name where it takes several. With `--json` the answer is printed as it came, else
- * what `describe` makes of it.
+ * Sets a command's action to a single request, or one per name if the last argument is variadic. Prints the raw
+ * response with `--json`, otherwise the result of `describe`.
  */
 export function asks<Flags extends ClientFlags>(
   command: Command,
@@ -166,7 +166,7 @@ export function asks<Flags extends ClientFlags>(
   const takesSeveral = command.registeredArguments.at(-1)?.variadic === true;
   acts<Flags>(command, (session, flags, ...args) => {
     const turns = takesSeveral && args.length > 0 ? args.map((arg) => [arg]) : [args];
-    // All are made before the first is asked: a mistake in the flags is told once, and nothing is done.
+    // Build all requests first, so that an invalid flag is reported once and nothing is changed.
     const calls = turns.map((own) => ({ own, call: question(flags, ...own) }));
     return forEach(session, calls, async ({ own, call }) => {
       const reply = await session.ask(call);
@@ -175,12 +175,12 @@ export function asks<Flags extends ClientFlags>(
   });
 }
 
-/** People always read that there is more. A program that has set its own limit knows. */
+/** Notes that the list is truncated, except with `--json` and an explicit limit. */
 export function noteMore({ isJson, note }: Session, text: string, limit: string | undefined): void {
   if (!isJson || limit === undefined) note(text);
 }
 
-/** The query of what flags say. */
+/** Drops undefined values, to build a query from optional flags. */
 export function given(fields: Readonly<Record<string, string | undefined>>): Readonly<Record<string, string>> {
   return Object.fromEntries(
     Object.entries(fields).filter((field): field is [string, string] => field[1] !== undefined),
@@ -192,7 +192,7 @@ export function fail(error: unknown, { json = false }: Pick<ClientFlags, 'json'>
   process.exitCode = CLIENT_FAILED;
 }
 
-/** A field of an answer as text for a table. */
+/** Formats a response field as a table cell. */
 export function textOf(value: unknown): string {
   if (value === null || value === undefined || value === '') return '-';
   return typeof value === 'string' ? value : writeJson(value as JsonOut);
@@ -212,7 +212,7 @@ function readOptions(flags: ClientFlags) {
   };
 }
 
-/** What is no token is never shown: it may be another secret. */
+/** Errors never include the value, which may be some other secret. */
 function readToken(flags: ClientFlags): string | undefined {
   const variable = process.env['CARILLON_TOKEN'];
   if (flags.tokenFile === undefined && (variable === undefined || variable === '')) return undefined;
@@ -241,26 +241,25 @@ const UNREAD: ReadonlyMap<string | undefined, string> = new Map([
   ['EISDIR', 'it is a directory'],
 ]);
 
-/** Gathers the values of a flag that can be repeated. */
+/** Accumulates the values of a repeatable flag. */
 export function collect(value: string, earlier: readonly string[] | undefined): string[] {
   return [...(earlier ?? []), value];
 }
 
-/** The value of a flag that counts something. */
 export function wholeNumber(flag: string, text: string): number {
   if (!/^[0-9]{1,15}$/.test(text)) throw new CodedError('invalid', `${flag} ${text}: write a whole number`);
   return Number(text);
 }
 
 /**
- * `| head` and `| grep -q` close our output early, which is no failure: the rest is written into the void, and the exit
- * code is what the command came to.
+ * `| head` and `| grep -q` close the pipe early. That is not an error: remaining output is discarded and the exit code
+ * is unaffected.
  */
 function bearClosedOutput(error: NodeJS.ErrnoException): void {
   if (error.code !== 'EPIPE') throw error;
 }
 
-/** Such as `ann@laptop`: servers keep it with what a command changes. */
+/** The caller name for the audit log, such as `ann@laptop`. */
 function ownName(): string {
   return `${process.env['SUDO_USER'] || userName()}@${hostname()}`;
 }
@@ -269,7 +268,7 @@ function userName(): string {
   try {
     return userInfo().username;
   } catch {
-    // A container may run under a number that has no name.
+    // A container may run as a UID that has no user name.
     return String(process.getuid?.() ?? 'somebody');
   }
 }

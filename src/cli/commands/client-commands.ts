@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { adviseOnMistakes } from '../advice.ts';
 
-/** The commands that talk to a running node, in the order of the help. Only the file of the typed one is loaded. */
+/** The top-level client commands, in help order. Each is loaded on demand. */
 const COMMANDS: Readonly<Record<string, (typed?: string) => Promise<Command>>> = {
   job: async (typed) => (await import('./job-commands.ts')).jobCommands(typed),
   plan: async () => (await import('./plan-commands.ts')).planCommand(),
@@ -29,14 +29,14 @@ export function isClientCommand(word: string | undefined): word is string {
   return word !== undefined && Object.hasOwn(COMMANDS, word);
 }
 
-/** `next`: the word behind `word`, which may name a command of its group. */
+/** Registers one command. `next` is the following argument, which may be a subcommand. */
 export async function registerClientCommand(program: Command, word: string, next?: string): Promise<void> {
   const command = await COMMANDS[word]?.(next);
   if (command !== undefined) program.addCommand(command);
   adviseOnMistakes(program);
 }
 
-/** For the help, the completion, and words that are no command. */
+/** Registers all commands, for help and for unknown commands. */
 export async function registerClientCommands(program: Command): Promise<void> {
   for (const command of await Promise.all(Object.values(COMMANDS).map((load) => load()))) program.addCommand(command);
   const { addGuesses } = await import('./guesses.ts');
@@ -51,7 +51,7 @@ const NODES = 'carillon cluster members lists the nodes';
 
 const WHO = 'carillon audit lists who did what, and carillon job executions NAME how a job went';
 
-/** Words that people try first. */
+/** Suggestions for commands that users often try but that do not exist. */
 const MEANT: Readonly<Record<string, string>> = {
   logs: LOGS,
   log: LOGS,

@@ -1,4 +1,4 @@
-/** The file of a calendar, from a disk or the web: iCalendar, or a closed day or stretch of hours on each line. */
+/** Reads a calendar from a file or URL: either iCalendar, or one closed day or time range per line. */
 import { CodedError, type Fault, messageOf } from '../../base/errors.ts';
 import { describeForeign } from '../../base/foreign-text.ts';
 import { decodeText } from '../../base/text.ts';
@@ -22,7 +22,7 @@ export async function readClosures(file: string): Promise<Pick<WrittenOut, 'clos
     throw new CodedError('invalid', `${what} is empty, and a calendar needs closed days or hours`);
   const closed = text.split(/\r\n?|\n/);
   const faults: Fault[] = [];
-  // A server counts from 0, and without empty lines.
+  // Validate locally for correct line numbers: the server counts from 0 and skips empty lines.
   readCalendar(
     closed.map((line) => line.trim() || '#'),
     faults,
@@ -36,13 +36,13 @@ export async function readClosures(file: string): Promise<Pick<WrittenOut, 'clos
   );
 }
 
-/** Addresses of private calendars are secrets. */
+/** Errors show only the host, because the URL of a private calendar is a secret. */
 function hostOf(address: string): string {
   if (URL.canParse(address)) return new URL(address).host;
   throw new CodedError('invalid', `${address} is no address of a calendar`);
 }
 
-/** Programs offer calendars under `webcal:`, which is HTTPS. */
+/** `webcal:` URLs are fetched over HTTPS. */
 async function download(address: string, what: string): Promise<string> {
   const url = new URL(address.replace(/^webcals?:/i, 'https:'));
   const headers = takeLogin(url);

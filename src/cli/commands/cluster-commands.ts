@@ -1,4 +1,4 @@
-/** What is asked and changed about the cluster as a whole: its nodes, and its shared limits. */
+/** `carillon cluster`, `carillon node` and `carillon limit`. */
 import type { Command } from 'commander';
 import { type Client, type ClientReply, parseItems, parseReply } from '../../client/client.ts';
 import { asks, type ClientFlags, clientGroup, given, textOf } from './client-command.ts';
@@ -26,7 +26,7 @@ export function clusterCommands(): Command {
         textOf(member['version']),
       ]);
       const shown = table(['NAME', 'ROLE', 'STATUS', 'SLOTS', 'TAGS', 'ADDRESS', 'VERSION'], rows, 'no members');
-      // Who has gone since then is found out by a leader only.
+      // Only a leader detects failed nodes.
       const isLed = members.some((member) => member['is_leader'] === true);
       return isLed ? shown : `${shown}no server leads: the status is what the last leader knew\n`;
     },
@@ -51,10 +51,10 @@ type Fields = Readonly<Record<string, unknown>>;
 
 const STATUS_MS = 2_000;
 
-/** Ids of the servers that `cluster status` shows as not heard. As members they stay alive until their session ends. */
+/** Returns the IDs of unreachable servers. The member list shows them as alive until their session expires. */
 async function unheardServers(client: Client, members: readonly Fields[]): Promise<readonly unknown[]> {
   if (!members.some((member) => member['is_server'] === true && member['is_leader'] !== true)) return [];
-  // The list is worth showing without the status, which may not come during an election.
+  // The status request can fail during an election; show the list anyway.
   const reply = await client.call({ operation: 'cluster', timeoutMs: STATUS_MS }).catch(() => undefined);
   if (reply?.status !== 200) return [];
   const servers = parseReply(reply)['servers'] as readonly Fields[];
@@ -66,14 +66,14 @@ function statusText({ id, statusText: status, is_drained: isDrained }: Fields, u
   return `${shown}${isDrained === true ? ', drained' : ''}`;
 }
 
-/** Without what stands in columns of its own. */
+/** Omits the tags that have their own columns. */
 function tagsText(tags: unknown): string {
   if (tags === null || typeof tags !== 'object') return '-';
   const shown = Object.entries(tags).filter(([key]) => key !== 'server' && key !== 'version');
   return textOf(shown.map(([key, value]) => `${key}=${String(value)}`).join(' '));
 }
 
-/** `carillon limit`: what jobs share, such as the connections of a database. */
+/** `carillon limit`: concurrency and rate limits shared between jobs. */
 export function limitCommands(): Command {
   const limit = clientGroup('limit', 'what jobs share: how much there is of it, and how much is taken');
   asks(
@@ -110,7 +110,7 @@ function limitsText(reply: ClientReply): string {
   return rows.length === 0 ? 'there are no limits\n' : table(['NAME', 'UNITS', 'USED', 'RATE'], rows, '');
 }
 
-/** `carillon node drain` and `undrain`. */
+/** `carillon node list`, `drain` and `undrain`. */
 export function operatorCommands(): Command {
   const node = clientGroup('node', 'what each node can do; keep new work from a node, let it take work again');
   asks(
@@ -143,7 +143,7 @@ export function operatorCommands(): Command {
   return node;
 }
 
-/** Servers of earlier builds do not say any. */
+/** Older servers do not report executors. */
 function executorsText(executors: unknown): string {
   return Array.isArray(executors) ? executors.join(' ') : '-';
 }

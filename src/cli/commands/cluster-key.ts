@@ -1,4 +1,7 @@
-/** `carillon cluster key`, `token` and `publisher`: the one secret of a cluster, and what clients get of it. They ask no server. */
+/**
+ * `carillon cluster key`, `token` and `publisher`: generate the cluster key and derive credentials from it. All work
+ * offline.
+ */
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Command } from 'commander';

@@ -1,4 +1,4 @@
-/** `carillon cluster recover`: works on the directory of a stopped server, and asks no other. */
+/** `carillon cluster recover`: offline recovery from quorum loss, using the data directory of a stopped server. */
 import { randomBytes } from 'node:crypto';
 import type { Command } from 'commander';
 import { counted } from '../../base/counted.ts';

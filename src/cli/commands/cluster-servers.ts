@@ -1,4 +1,4 @@
-/** `carillon cluster status`, and what changes the servers of a cluster. */
+/** `carillon cluster status`, and the commands that change Raft membership or leadership. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import { CodedError } from '../../base/errors.ts';
@@ -73,7 +73,7 @@ export function addServerCommands(cluster: Command): void {
   );
 }
 
-/** A server comes, and is waited for until it has its role. */
+/** Sets up a command that requests a membership change and waits until the server has its new role. */
 function addChange(command: Command, question: (flags: ChangeFlags, name: string) => ClientCall): void {
   acts<ChangeFlags>(command.addOption(NO_WAIT), async (session, flags, name) => {
     const call = question(flags, name);
@@ -84,7 +84,10 @@ function addChange(command: Command, question: (flags: ChangeFlags, name: string
   });
 }
 
-/** A server is heard some seconds after its start. Whatever else is wrong the change itself says. */
+/**
+ * Waits for a newly started server to be discovered, which takes a few seconds. Other problems are left for the change
+ * request to report.
+ */
 async function untilStarted({ ask, note }: Session, name: string, { operation }: ClientCall): Promise<void> {
   const endMs = Date.now() + START_MS;
   for (let isNoted = false; Date.now() < endMs; isNoted = true) {
@@ -99,7 +102,7 @@ async function untilStarted({ ask, note }: Session, name: string, { operation }:
 
 const NO_WAIT = new Option('--no-wait', 'do not wait until it votes');
 
-/** Tells how far the new server is, until it is what it shall be. */
+/** Reports the new server's progress until it has the given role. */
 async function untilRole(
   { ask, isJson, print, note }: Session,
   name: string,
@@ -111,7 +114,7 @@ async function untilRole(
   for (;;) {
     const reply = await ask({ operation: 'cluster' });
     const view = parseReply(reply);
-    // Of a name that two have for a while, the newcomer.
+    // During a replacement two servers can share a name; prefer the joining one.
     const named = serversOf(view).filter((other) => other['name'] === name && other['role'] !== 'leaving');
     const server = named.find((other) => other['role'] === 'joining') ?? named[0];
     const isThere = server?.['role'] === role && view['settled'] === true;
@@ -169,7 +172,7 @@ function describeCluster(view: Fields): string {
   return lines.join('');
 }
 
-/** A new leader knows nothing of the log of a server that it has not heard. */
+/** A new leader does not know the log position of a server that has not responded yet. */
 function behindText({ is_leader: isLeader, alive, match_index: matchIndex }: Fields, lastIndex: number): string {
   if (isLeader === true || alive === null) return '-';
   return alive === false && matchIndex === 0 ? 'unknown' : String(Math.max(0, lastIndex - Number(matchIndex)));

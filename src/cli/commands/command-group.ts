@@ -1,20 +1,20 @@
-/** A group of commands such as `carillon job`, of which only the typed one is loaded. */
+/** A command group such as `carillon job`, whose subcommands are loaded on demand. */
 import type { Command } from 'commander';
 import { clientGroup } from './client-command.ts';
 import { addGuesses } from './guesses.ts';
 
-/** What adds a command to its group, by the command's name, in the order of the help. Commands of one file share it. */
+/** Loaders by subcommand name, in help order. Subcommands defined in one file share a loader. */
 export type Adders = Readonly<Record<string, () => Promise<(group: Command) => void>>>;
 
 interface Group {
   readonly name: string;
   readonly description: string;
   readonly adders: Adders;
-  /** Words that people try, and what is meant. */
+  /** Suggestions for subcommands that users often try but that do not exist. */
   readonly meant: Readonly<Record<string, string>>;
 }
 
-/** With all commands if `typed` is none of them: the help and the refusal list them. */
+/** Loads only the `typed` subcommand, or all of them if it is unknown, so that help and errors can list them. */
 export async function commandGroup({ name, description, adders, meant }: Group, typed = ''): Promise<Command> {
   const group = clientGroup(name, description);
   const isKnown = Object.hasOwn(adders, typed);

@@ -1,4 +1,4 @@
-/** A run that has ended, for whoever waited for it: what it printed, and what its output does not say. */
+/** Prints a finished run: its output, result and outcome. */
 
 import { type JsonOut, writeJson } from '../../api/json-text.ts';
 import { type Ended, endingLine, withoutEndingLine } from '../../api/output-text.ts';
@@ -7,14 +7,14 @@ import { type Session, textOf } from './client-command.ts';
 import { outputText } from './output.ts';
 
 export interface RunAnswer extends RunEnd {
-  /** Of one that is delayed. */
+  /** Set for delayed runs. */
   readonly begins_at?: string;
   readonly executions?: readonly RunExecution[];
 }
 
 interface RunExecution extends EndedExecution, AttemptEnd, WithOutput {}
 
-/** Output goes to standard output, the rest to standard error. */
+/** Prints the job's output to stdout and everything else to stderr. */
 export function showEndedRun({ print }: Pick<Session, 'print'>, run: RunAnswer): void {
   const last = lastAttempts(run.executions ?? []);
   const shown = last.map((execution) => ({ node: execution.node_name, ...shownOutput(execution) }));
@@ -23,13 +23,12 @@ export function showEndedRun({ print }: Pick<Session, 'print'>, run: RunAnswer):
   explain(run, last);
 }
 
-/** Why the run is no success, or that it took more than one attempt. */
+/** Reports why the run did not succeed, or that it needed retries. */
 function explain(run: RunAnswer, last: readonly RunExecution[]): void {
   for (const execution of last) process.stderr.write(endText(execution));
   if (last.length === 0) process.stderr.write(runEndText(run));
 }
 
-/** How attempts and runs ended, as lines for people, where their output does not say it. */
 interface AttemptEnd {
   readonly node_name: string;
   readonly attempt: number;
@@ -45,7 +44,7 @@ interface RunEnd {
   readonly reason?: string;
 }
 
-/** Empty for a success at the first attempt that left nothing to say. */
+/** Describes how an attempt ended. Empty for a first attempt that succeeded without a reason. */
 export function endText(execution: AttemptEnd): string {
   const { node_name: node, attempt, outcome, exit_code: exitCode, signal, reason = '' } = execution;
   if (outcome === 'succeeded') {
@@ -55,17 +54,17 @@ export function endText(execution: AttemptEnd): string {
   const code = exitCode === null || exitCode === undefined ? '' : `, exit code ${exitCode}`;
   const signalled = textOf(signal) === '-' ? '' : `, ${signal}`;
   const which = attempt > 1 ? ` (attempt ${attempt})` : '';
-  // A reason that only repeats code or signal says nothing new.
+  // Omit a reason that only repeats the exit code or signal.
   const why = reason === '' || /^(exit status|signal) /.test(reason) ? '' : `: ${reason}`;
   return `${node}: ${textOf(outcome)}${code}${signalled}${which}${why}\n`;
 }
 
-/** Of a run without attempts, which alone would say it. */
+/** Describes how a run without any attempts ended. */
 export function runEndText({ id, state, reason = '' }: RunEnd): string {
   return state === 'succeeded' ? '' : `run ${id}: ${state}${reason === '' ? '' : `: ${reason}`}\n`;
 }
 
-/** The fields of an execution in an answer that this needs. */
+/** The output fields of an execution in a response. */
 export interface WithOutput {
   readonly output?: unknown;
   readonly output_truncated?: unknown;
@@ -75,15 +74,15 @@ export interface WithOutput {
 }
 
 export interface ShownOutput {
-  /** Output, then a line `result …` if the run has one. */
+  /** The output, followed by a `result …` line if there is a result. */
   readonly text: string;
-  /** What must be said of an output whose beginning is missing. */
+  /** A notice to print if the start of the output was truncated. */
   readonly cut: string | undefined;
-  /** Why it failed, as a line of its own, or ''. */
+  /** The failure reason as a separate line, or ''. */
   readonly ending: string;
 }
 
-/** What an execution left behind, as people read it: its output from the start of a line on, and its result. */
+/** Formats an execution's output and result for display. */
 export function shownOutput(execution: WithOutput & Ended): ShownOutput {
   const output = withoutEndingLine(typeof execution.output === 'string' ? execution.output : '', execution);
   const isCut = execution.output_truncated === true;
@@ -97,7 +96,7 @@ export function shownOutput(execution: WithOutput & Ended): ShownOutput {
   };
 }
 
-/** Half a line would read as a whole one. One that is all there is stays. */
+/** Drops the partial first line of truncated output, unless it is the only line. */
 function fromLineStart(text: string): string {
   const end = text.indexOf('\n');
   return end < 0 || end === text.length - 1 ? text : text.slice(end + 1);
@@ -109,12 +108,12 @@ function withResult(output: string, result: unknown): string {
   return `${output}${separator}${resultLine(result)}`;
 }
 
-/** Of an answer that `parseExactly` has read: no integer is rounded. */
+/** The result must come from `parseExactly`, so that large integers are not rounded. */
 export function resultLine(result: unknown): string {
   return `result ${writeJson(result as JsonOut)}\n`;
 }
 
-/** What was not UTF-8 stands there as a mark of three bytes that was one: the part must not be more than the whole. */
+/** Counts each U+FFFD as the one invalid byte it replaced, so that the size never exceeds the original's. */
 function sizeOf(text: string): number {
   return Buffer.byteLength(text.replaceAll('\ufffd', '?'), 'utf8');
 }

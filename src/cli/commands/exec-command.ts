@@ -1,4 +1,4 @@
-/** `carillon exec`: runs a line on a node, shows what it prints while it runs, and ends with its exit code. */
+/** `carillon exec`: runs a command on a node, streams its output, and exits with its exit code. */
 import { Command } from 'commander';
 import { parseReply } from '../../client/client.ts';
 import { quoted } from '../../jobs/split-words.ts';

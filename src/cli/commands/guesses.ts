@@ -1,4 +1,4 @@
-/** Commands that people expect and that have another name here: each says which one is meant. */
+/** Adds hidden commands for commonly guessed names. Each fails with a pointer to the real command. */
 import type { Command } from 'commander';
 import { CodedError } from '../../base/errors.ts';
 import { fail } from './client-command.ts';

@@ -1,4 +1,4 @@
-/** `carillon health`: 0 when the node that answers can work, 1 when it cannot, 125 when nothing answers. */
+/** `carillon health`: exits with 0 if the node is healthy, 1 if it is unhealthy, and 125 if it does not respond. */
 import type { Command } from 'commander';
 import { warningsOf } from '../../api/health-checks.ts';
 import { CodedError } from '../../base/errors.ts';
@@ -13,13 +13,13 @@ export function healthCommand(): Command {
     '\nWarnings, such as of a server that is not heard, go to stderr, or with --json into the answer.\nExit code: 0 healthy, 1 unhealthy, 125 no answer.',
   );
   return acts(health, async ({ client, isJson, print, warn }) => {
-    // Without --json what probes see is enough: it needs no token, and an agent has it too.
+    // Without --json, use the readiness probe: it needs no token and agents serve it too.
     const reply = await client
       .call({ operation: isJson ? 'health' : 'ready', timeoutMs: 10_000 })
       .catch((error: unknown) => {
         throw withAgentAdvice(error, client.url);
       });
-    // An unhealthy node answers 503, which is an answer here and no failure.
+    // A 503 from an unhealthy node is a valid response here.
     const { isHealthy, lines, warnings = [] } = read(reply.status === 503 ? reply : accepted(reply, client));
     print(isJson ? `${reply.text}\n` : lines);
     if (!isJson) for (const warning of warnings) warn(warning);
@@ -51,7 +51,7 @@ function read(reply: ClientReply): Health {
 
 function readDocument(reply: ClientReply): Health {
   const body = parseReply(reply);
-  // A node without a cluster refuses this call over NATS as all others, and says what it waits for.
+  // Over NATS, a node that has not joined a cluster rejects every request and says what it is waiting for.
   if (typeof body['detail'] === 'string') return { isHealthy: false, lines: `unhealthy\n  ${body['detail']}\n` };
   const issues = Array.isArray(body['issues']) ? body['issues'].map((issue) => `  ${String(issue)}\n`) : [];
   return {
@@ -63,7 +63,7 @@ function readDocument(reply: ClientReply): Health {
 
 const PASSED = /^\[\+\] (\S+) ok: (.+)$/gm;
 
-/** A line for each check, `[-]` in front of those that failed, then `ready` or `not ready`. */
+/** Parses the probe output: one line per check (`[-]` if it failed), then `ready` or `not ready`. */
 function readProbe({ status, text }: ClientReply): Health {
   const lines = text.trimEnd().split('\n');
   const isHealthy = lines.at(-1) === 'ready';
@@ -82,7 +82,7 @@ function readProbe({ status, text }: ClientReply): Health {
   };
 }
 
-/** Only a node that still starts has the check `cluster`, and nothing has failed there. */
+/** Only a starting node has the `cluster` check, so describe it as waiting rather than failed. */
 function issueText(check: string): string {
   return check.replace(/^cluster failed: /, 'waits for its cluster to be ready: ');
 }

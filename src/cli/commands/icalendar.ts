@@ -1,6 +1,6 @@
 /**
- * The events of an iCalendar file as closures of a calendar: whole days are closed days, others closed hours. What an event is called
- * becomes the remark behind it. Repeating events are written out, since each day may have an exception.
+ * Converts iCalendar events to calendar closures: all-day events become closed days, others closed hours, with the
+ * summary as a comment. Recurring events are expanded, because any occurrence may have an exception.
  */
 import type ICAL from 'ical.js';
 import { CodedError, messageOf } from '../../base/errors.ts';
@@ -10,19 +10,19 @@ import { zoneOfWindows } from '../../jobs/windows-zones.ts';
 import { stretchAt, stretchEndMs, stretchOffsetMs, UTC, type Zones, type ZoneTable } from '../../jobs/zone.ts';
 import { expandRule, type RecurrenceRule } from './recurrence-rule.ts';
 
-/** Of the times around now, the only ones that a calendar needs. */
+/** The closures from a week ago up to five years ahead. */
 export interface WrittenOut {
   readonly closed: readonly string[];
-  /** Later days are open, whatever the file says. */
+  /** Days after this date are open, whatever the file says. */
   readonly until: string;
 }
 
 const DAY_MS = 86_400_000;
 const MINUTE_MS = 60_000;
-/** A time of yesterday may still be due. */
+/** A recent past time may still be due. */
 const PAST_DAYS = 7;
 const YEARS = 5;
-/** Of one event: more than each hour of these years. */
+/** Per event; enough for an hourly event over the whole period. */
 const REPEATS_MAX = 100_000;
 const REMARK_MAX = 60;
 
@@ -30,7 +30,7 @@ export function isICalendar(text: string): boolean {
   return /^\s*BEGIN:VCALENDAR\b/i.test(text);
 }
 
-/** Throws `invalid` if the file cannot be read, or has no event from now on. `what` begins the message. */
+/** Throws `invalid` if the file cannot be parsed or has no current or future events. `what` prefixes the message. */
 export async function closuresOf(
   text: string,
   what: string,
@@ -65,19 +65,19 @@ type Component = InstanceType<Ical['Component']>;
 type Recur = InstanceType<Ical['Recur']>;
 type Time = InstanceType<Ical['Time']>;
 
-/** By the clock that the event names, as if it were that of UTC. */
+/** Times are wall-clock times in the event's zone, encoded as if they were UTC. */
 interface Occurrence {
   readonly fromMs: number;
   readonly toMs: number;
   readonly remark: string;
-  /** Null: that of the job. */
+  /** Null means the job's time zone. */
   readonly zone: ZoneTable | null;
   readonly endZone: ZoneTable | null;
 }
 
 function eventsIn(ical: Ical, text: string, what: string, toMs: number): readonly Event[] {
   try {
-    // Lines that go on in the next one keep their blanks.
+    // Strip trailing whitespace, except on folded lines.
     const lines = text
       .trim()
       .replace(/\r\n?/g, '\n')
@@ -153,7 +153,7 @@ function timeAt(seconds: number, start: Time): Time {
 interface Times {
   readonly start: Time;
   readonly end: Time;
-  /** The event, or its exception. */
+  /** The event, or the exception that overrides this occurrence. */
   readonly item: Event;
 }
 
@@ -190,7 +190,7 @@ function remarkOf({ summary }: Event): string {
     .slice(0, REMARK_MAX);
 }
 
-/** By its name, as Outlook and Thunderbird write it too; else as the file itself describes the zone. */
+/** Resolves the zone by its IANA, Outlook or Thunderbird name, falling back to the file's own definition. */
 function zoneOf(time: Time, { component }: Event, property: 'dtstart' | 'dtend', zones: Zones): ZoneTable | null {
   if (time.isDate) return null;
   if (time.zone?.tzid === 'UTC') return UTC;
@@ -203,7 +203,7 @@ function zoneOf(time: Time, { component }: Event, property: 'dtstart' | 'dtend',
   return { zone: name, transitionsMs: [], offsetsMs: [time.utcOffset() * 1_000] };
 }
 
-/** As many as a calendar holds, the next ones first. */
+/** Keeps the earliest occurrences that fit within a calendar's size limits. */
 function fitting(occurrences: readonly Occurrence[], toMs: number): WrittenOut {
   const closed: string[] = [];
   let bytes = 0;
@@ -217,10 +217,10 @@ function fitting(occurrences: readonly Occurrence[], toMs: number): WrittenOut {
   return { closed, until: dayOf(toMs) };
 }
 
-/** Days from midnight to midnight are those of any clock, and hours have the offset of their own. */
+/** Whole days apply in any time zone; partial days carry their UTC offset. */
 function linesOf({ fromMs, toMs, remark, zone, endZone }: Occurrence): readonly string[] {
   const firstMs = Math.ceil(fromMs / DAY_MS) * DAY_MS;
-  // Many write 23:59 or 23:59:59 for the end of a day.
+  // Treat 23:59 and 23:59:59 as the end of the day.
   const endMs = Math.ceil(toMs / DAY_MS) * DAY_MS - toMs <= MINUTE_MS ? Math.ceil(toMs / DAY_MS) * DAY_MS : toMs;
   const lastMs = Math.floor(endMs / DAY_MS) * DAY_MS;
   const lines =
@@ -238,7 +238,7 @@ function daysOf(firstMs: number, lastMs: number): string {
   return firstMs === lastMs ? dayOf(firstMs) : `${dayOf(firstMs)}..${dayOf(lastMs)}`;
 }
 
-/** Of one day. If the clock changes in between, there is a line for each offset. */
+/** Formats a range within one day. A DST change splits it into one line per offset. */
 function hoursOf(fromMs: number, toMs: number, zone: ZoneTable | null): readonly string[] {
   if (zone === null) return fromMs < toMs ? [spanOf(fromMs, toMs)] : [];
   const [beginMs, endMs] = [fromMs, toMs].map((atMs) => readInstantIn(writeInstant(atMs).slice(0, 19), zone) ?? 0);

@@ -1,4 +1,7 @@
-/** `carillon import …`: jobs of other schedulers as files for `carillon apply`. No server is asked. */
+/**
+ * `carillon import`: converts jobs from other schedulers to files for `carillon apply`. Only `dkron-results` contacts
+ * the cluster.
+ */
 import { type Command, Option } from 'commander';
 import { counted } from '../../base/counted.ts';
 import { parseItems } from '../../client/client.ts';
@@ -50,7 +53,7 @@ function addDkron(group: Command): void {
 }
 
 const RESULTS = ['success_count', 'error_count', 'last_success', 'last_error', 'status'];
-/** As many as an entry of the log has room for. */
+/** The most that fit in one log entry. */
 const RESULTS_AT_ONCE = 500;
 
 function addResults(group: Command): void {
@@ -95,7 +98,7 @@ function addKubernetes(group: Command): void {
   imports(kubernetes, 'kubernetes');
 }
 
-/** With the flags of every source. What reads it takes longer to load than most commands run. */
+/** Adds the common flags and the action. The importers are slow to load, so they are loaded on demand. */
 function imports(command: Command, source: Source): void {
   command
     .option('--timezone <zone>', 'the zone of times that name none (default: that of this machine; of servers: UTC)')

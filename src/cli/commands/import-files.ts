@@ -1,4 +1,4 @@
-/** Where imported jobs go: a file for each in a directory, or all to standard output. */
+/** Writes imported jobs to a directory, one file each, or to stdout. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { Document } from 'yaml';
@@ -16,7 +16,7 @@ export interface OutFlags {
   readonly json?: boolean;
 }
 
-/** Prints what could not be taken over to stderr. Gives the exit code. `gone`: see `matchFormer`. */
+/** Writes the jobs, prints notes to stderr, and returns the exit code. For `gone`, see `matchPrevious`. */
 export function writeImported(
   source: string,
   { jobs, notes, crontab }: Imported,
@@ -45,7 +45,7 @@ function notesOf({ place, document, notes }: ImportedJob): readonly Note[] {
   return notes.map((text) => ({ place, job: document.name, text }));
 }
 
-/** As compilers write places, so that editors find them. */
+/** Uses the `file:line:` format of compilers, which editors can follow. */
 function placeText(source: string, { place, job }: Note): string {
   const name = typeof place === 'number' ? job : place;
   return `${typeof place === 'number' ? `${source}:${place}: ` : ''}${name ? `job ${name}: ` : ''}`;
@@ -61,7 +61,7 @@ function textOf(jobs: readonly ImportedJob[], { json }: OutFlags): string {
   return jobs.map(yamlOf).join('---\n');
 }
 
-/** All or none: a file that is there with other content may have been changed by hand. */
+/** Writes nothing if any file exists with different content, because it may have been edited by hand. */
 function writeFiles(out: string, jobs: readonly ImportedJob[], { json, overwrite }: OutFlags): void {
   try {
     mkdirSync(out, { recursive: true });
@@ -84,7 +84,7 @@ function writeFiles(out: string, jobs: readonly ImportedJob[], { json, overwrite
   }
 }
 
-/** False: the file was put together by hand, and may hold other jobs. */
+/** Keeps a file that is not named after its job, and returns false: it was written by hand and may hold other jobs. */
 function removeFile({ file, document }: FormerJob): boolean {
   const isOwn = basename(file).replace(/\.(?:yaml|json)$/, '') === document['name'];
   if (isOwn) rmSync(file);
@@ -101,7 +101,7 @@ function contentOf(path: string): string | undefined {
 }
 
 function yamlOf({ document, comment, notes }: ImportedJob): string {
-  // Readers of YAML 1.1 take a bare `no` for false.
+  // YAML 1.1 parsers read an unquoted `no` as false.
   const text = new Document(document, { compat: 'yaml-1.1' }).toString({ lineWidth: 0 });
   const lines = [...comment.split('\n'), ...notes.map((note) => `Note: ${note}`)].filter((line) => line.trim() !== '');
   return lines.map((line) => `# ${line.replace(/\p{Cc}/gu, ' ')}\n`).join('') + text;

@@ -1,4 +1,4 @@
-/** The jobs of a running Dkron, or of a file with what it has answered. */
+/** Reads Dkron jobs from a running server or from a saved `/v1/jobs` response. */
 import { existsSync } from 'node:fs';
 import { CodedError, messageOf } from '../../base/errors.ts';
 import { parseJsonText, parseJsonTexts } from '../../base/text.ts';
@@ -15,12 +15,12 @@ export async function readJobs(source: string): Promise<unknown> {
   return texts.flatMap(({ value }) => value);
 }
 
-/** The address may be that of the server, of its API or of its web page. */
+/** Accepts the URL of the server, its API or its web UI. */
 async function download(source: string): Promise<string> {
   const url = new URL(withScheme(source));
   url.pathname = `${url.pathname.replace(/\/(?:v1|ui)(?:\/.*)?$/, '').replace(/\/+$/, '')}/v1/jobs`;
   url.hash = '';
-  // For a proxy in front of Dkron.
+  // Basic authentication, for a proxy in front of Dkron.
   const headers = takeLogin(url);
   try {
     const answer = await fetch(url, { headers, signal: AbortSignal.timeout(ANSWER_MS_MAX) });

@@ -1,4 +1,4 @@
-/** The jobs of other schedulers, read by the flags of `carillon import`, checked, and written as files. */
+/** Runs an import: reads the source according to the flags, validates the jobs, and writes the files. */
 import { hostname } from 'node:os';
 import { CodedError } from '../../base/errors.ts';
 import { createIntlZones } from '../../jobs/intl-zones.ts';
@@ -38,7 +38,7 @@ interface KubernetesFlags extends SourceFlags {
 const SOURCES = { crontab: fromCrontab, dkron: fromDkron, kubernetes: fromKubernetes };
 export type Source = keyof typeof SOURCES;
 
-/** Gives the exit code. */
+/** Returns the exit code. */
 export async function importFrom(source: Source, file: string, flags: SourceFlags): Promise<number> {
   const zones = createIntlZones();
   const { timezone } = flags;
@@ -71,7 +71,7 @@ function fromCrontab(file: string, { userColumn, timezone, tag, ...flags }: Cron
     const message = 'its lines may name a user before the command';
     throw new CodedError('invalid', `crontab ${file}: ${message}: say --user-column or --no-user-column`);
   }
-  // In this folder cron keeps the crontabs of users, under their names.
+  // Cron stores user crontabs here, named after their owner.
   const [, owner] = /^\/var\/spool\/cron\/(?:crontabs\/|tabs\/)?([^/]+)$/.exec(file) ?? [];
   const { user = owner, home, host } = flags;
   const machine = host ?? (isOfThisMachine(file) ? ownHost() : '');
@@ -93,12 +93,12 @@ const ANY_NODE: Note = {
   text: 'the jobs run on any one node: to keep them on this machine, start its node with a tag, and import with --tag name=value',
 };
 
-/** Others are copies, of which nobody knows where they come from. */
+/** Any other path may be a copy from an unknown machine. */
 function isOfThisMachine(file: string): boolean {
   return /^(?:-$|\/etc\/|\/var\/spool\/)/.test(file);
 }
 
-/** Without its domain; '' where it says nothing, as in a container, whose name is its id. */
+/** Returns the short host name, or '' if it is meaningless (localhost or a container ID). */
 function ownHost(): string {
   const [name = ''] = hostname().split('.');
   return /^(?:localhost|[0-9a-f]{12})$/.test(name) ? '' : name;
@@ -117,7 +117,7 @@ function fromKubernetes(file: string, { executor, timezone: zone = 'UTC', tag }:
   });
 }
 
-/** By these `apply --prune` finds the jobs whose files are gone. */
+/** `apply --prune` uses these labels to find jobs whose files were deleted. */
 function withLabels(document: JobFields, labels: Readonly<Record<string, string>> = {}): JobFields {
   const own = document['metadata'] as Readonly<Record<string, string>> | undefined;
   return Object.keys(labels).length === 0 ? document : documentOf({ ...document, metadata: { ...own, ...labels } });

@@ -1,4 +1,4 @@
-/** `carillon job backfill --all --missing`: makes up for what many jobs have missed, with one outcome for each of them. */
+/** `carillon job backfill --all --missing`: backfills the missed times of many jobs and reports one outcome per job. */
 import type { MissedLine } from '../../api/rows/job-answers.ts';
 import { counted } from '../../base/counted.ts';
 import { CodedError } from '../../base/errors.ts';
@@ -16,7 +16,7 @@ interface Flags extends MissedFlags {
   readonly dryRun?: boolean;
 }
 
-/** So many jobs at once; of each one run at a time. */
+/** Backfills up to `parallel` jobs at once, one run per job at a time. */
 export async function fillAll(session: Session, flags: Flags, parallel: number): Promise<number> {
   const { isJson, note, print } = session;
   const found = await missedLines(session, { ...flags, from: flags.from ?? '24h' });

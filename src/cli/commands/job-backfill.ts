@@ -1,4 +1,4 @@
-/** `carillon job backfill`: runs jobs once more for their times in a stretch that is past. */
+/** `carillon job backfill`: runs jobs for their scheduled times in a past period. */
 import type { Command } from 'commander';
 import { past } from '../../api/query-kinds.ts';
 import { counted } from '../../base/counted.ts';
@@ -70,7 +70,7 @@ At most ${TIMES_MAX} times are filled at once.`;
 
 async function fill(session: Session, name: string | undefined, flags: BackfillFlags): Promise<number> {
   const { label, all, missing, from, to } = flags;
-  // Of all jobs, those with the label.
+  // --label may be combined with --all, and narrows it.
   if ([name, label ?? all].filter((one) => one !== undefined).length !== 1)
     throw new CodedError('invalid', 'say which jobs are meant: give a name, --label or --all');
   const parallel = readParallel(flags.parallel);
@@ -125,7 +125,7 @@ function readParallel(text: string | undefined): number | undefined {
 }
 
 function readTime(flag: string, text: string): (clock: WallClock) => number {
-  // A forgotten unit would read as a time in 1970, and run the job for each time since.
+  // Reject a bare number: it would be read as a time in 1970 and backfill everything since.
   const time = /^\d*$/.test(text) ? undefined : past.read(text);
   if (time !== undefined) return time;
   throw new CodedError(
@@ -134,7 +134,7 @@ function readTime(flag: string, text: string): (clock: WallClock) => number {
   );
 }
 
-/** As the record of the job has them, oldest first. */
+/** Returns the missed times from the job's history, oldest first. */
 async function missingTimes(
   session: Session,
   name: string,

@@ -1,4 +1,4 @@
-/** `carillon job …`: what an operator does with jobs. */
+/** The `carillon job` command group. */
 import type { Command } from 'commander';
 import { type Adders, commandGroup } from './command-group.ts';
 
@@ -45,7 +45,7 @@ const BACK =
   'carillon job versions NAME lists how a job was, and carillon job restore-version NAME VERSION brings it back';
 const CHANGE = 'carillon job get NAME --json | carillon job put - --schedule @daily changes one field';
 
-/** Words that people try after `carillon job`, and what does it here. They do nothing: a near word could do harm. */
+/** Suggestions for commonly guessed subcommands. They are not run, because a wrong guess could do harm. */
 const MEANT: Readonly<Record<string, string>> = {
   kill: STOP,
   cancel: STOP,

@@ -12,7 +12,8 @@ export function addDelete(job: Command): void {
   acts(remove, (session, _flags, ...names) =>
     forEach(session, names, async (name) => {
       const { ask, isJson, print, warn } = session;
-      // Afterwards no list shows them. Where nobody can say it, as over NATS while too much runs, it is not said.
+      // Look up running executions first: no list shows them afterwards. Skip the warning if that fails (say, too large
+      // for NATS).
       const busy = isJson ? undefined : await ask({ operation: 'busy' }).catch(() => undefined);
       const nodes = busy === undefined ? [] : busyNodes(parseItems(busy), name);
       const reply = await ask({ operation: 'delete', name });

@@ -1,4 +1,4 @@
-/** The jobs of directories and files, with all that is wrong with the files. */
+/** Loads jobs from files and directories, collecting all errors and warnings. */
 import { readdirSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { unknownFields, unknownFieldsError } from '../../api/unknown-fields.ts';
@@ -16,17 +16,17 @@ export interface FoundJob {
 
 export interface Found {
   readonly jobs: readonly FoundJob[];
-  /** Files without any value do not count: a list without jobs says so on purpose. */
+  /** Whether any file had content. An empty list counts, because it is deliberate; an empty file does not. */
   readonly hasLists: boolean;
-  /** A line for each, with its file. */
+  /** Error messages, each prefixed with its file. */
   readonly faults: readonly string[];
-  /** Files that hold no jobs by their names. */
+  /** Files skipped because of their extension. */
   readonly ignored: readonly string[];
-  /** A line for each value that may have been read otherwise than it is meant. */
+  /** Warnings about values that may not have been parsed as intended. */
   readonly doubts: readonly string[];
 }
 
-/** `paths`: directories, files, and `-` for standard input. */
+/** `paths` may contain directories, files, and `-` for stdin. */
 export async function findJobs(paths: readonly string[]): Promise<Found> {
   const faults: string[] = [];
   const ignored: string[] = [];
@@ -46,7 +46,7 @@ export async function findJobs(paths: readonly string[]): Promise<Found> {
   return { jobs: [...jobs.values()], hasLists, faults, ignored, doubts };
 }
 
-/** Such as `jobs/db.yaml:12`. */
+/** Returns a location such as `jobs/db.yaml:12`. */
 export async function whereIs({ file, place }: FoundJob, field?: string): Promise<string> {
   return `${file === '-' ? 'standard input' : file}:${await lineOf(place, field)}`;
 }
@@ -55,7 +55,7 @@ const JOB_FILE = /\.(?:ya?ml|json)$/i;
 
 type Aside<Kind extends string> = Record<Kind, string[]>;
 
-/** In the order of their names. Links are followed, and nothing is read twice. */
+/** Lists job files in name order. Follows symlinks and visits each file once. */
 function filesIn(paths: readonly string[], { ignored, faults }: Aside<'ignored' | 'faults'>): readonly string[] {
   const files: string[] = [];
   const seen = new Set<string>();
@@ -66,7 +66,7 @@ function filesIn(paths: readonly string[], { ignored, faults }: Aside<'ignored' 
     if (stats.isDirectory()) {
       seen.add(real);
       for (const name of readdirSync(path).sort()) {
-        // Directories such as .git and .github hold other things.
+        // Skip hidden entries such as .git and .github.
         if (!name.startsWith('.')) attempt(join(path, name), false);
       }
     } else if (isNamed || (stats.isFile() && JOB_FILE.test(path))) {
@@ -89,7 +89,7 @@ function filesIn(paths: readonly string[], { ignored, faults }: Aside<'ignored' 
   return files;
 }
 
-/** Undefined: the file is empty, or cannot be read. */
+/** Returns undefined if the file is empty. */
 async function jobsIn(
   file: string,
   { faults, doubts }: Aside<'faults' | 'doubts'>,
@@ -115,7 +115,7 @@ async function jobsIn(
   return jobs;
 }
 
-/** Undefined: it has a fault that no server has to find. */
+/** Returns undefined, and records an error, if the job fails client-side validation. */
 async function readJob(
   value: unknown,
   at: Omit<FoundJob, 'document'>,

@@ -1,6 +1,6 @@
 /**
- * A job document from a file, from flags, or from both: flags win. Or several, in a list as `job list --json` shows it or one
- * after another: then flags change each of them.
+ * Builds the job documents for `job put` from a file, flags, or both; flags take precedence. A file may hold several
+ * jobs, as a list or as consecutive documents, and flags then apply to each.
  */
 import { unknownFieldsError, withFieldNames } from '../../api/unknown-fields.ts';
 import { CodedError } from '../../base/errors.ts';
@@ -17,12 +17,12 @@ import { createVoice } from './voice.ts';
 
 type PutFlags = JobFlags & Pick<ClientFlags, 'json'>;
 
-/** JSON as `put` takes it. */
+/** A job as a JSON object. */
 export type Document = Readonly<Record<string, unknown>>;
 
 /**
- * The jobs that are meant, in an order in which they can be stored. A field that no job has is refused: it is a slip of the
- * pen more often than a wish. In a list it keeps only its own job out, so `putJobs` looks for it.
+ * Returns the jobs to store, parents first. Unknown fields are rejected as likely typos. In a list they reject only
+ * that job, so `putJobs` checks for them instead.
  */
 export async function jobDocuments(file: string | undefined, flags: PutFlags): Promise<readonly Document[]> {
   const fields = fieldsOf(flags);
@@ -46,12 +46,12 @@ export async function jobDocuments(file: string | undefined, flags: PutFlags): P
   return parentsFirst(hasFlags ? documents.map((document) => changed(document, fields)) : documents);
 }
 
-/** For a shell that has taken a schedule apart: its rest looks like files. */
+/** Hint for an unquoted schedule, whose remaining words look like file arguments. */
 export const QUOTE_SCHEDULE = "a schedule with blanks needs quotes, as in --schedule '@every 5m'";
 
 /**
- * Flags win. What a job does stands among other options in the `executor_config` that `get` shows, and these stay: where a
- * flag gives the command anew, and where flags give options without what the executor cannot do without.
+ * Merges flags into a document. Existing `executor_config` options are kept when the flags replace only the command, or
+ * set options without the executor's main one.
  */
 function changed(before: Document, given: Document): Document {
   const { document, fields } = withoutRemoved({ document: before, fields: given });
@@ -69,7 +69,10 @@ function changed(before: Document, given: Document): Document {
   return { ...document, ...fields, executor_config: { ...config, ...options } };
 }
 
-/** Flags that leave out what the job does are meant to change one that is there, or it stands in the schedule. */
+/**
+ * Checks that flags alone describe a complete job. If the command is missing, the user either meant to change an
+ * existing job or put the command in the schedule.
+ */
 function whole(fields: Document): Document {
   if (fields['command'] !== undefined || fields['executor'] !== undefined) return fields;
   const name = fields['name'] ?? 'NAME';
@@ -107,7 +110,7 @@ export function readDocument(subject: string, value: unknown): Document {
   return Object.fromEntries(Object.entries(document).map(([name, own]) => [name, withoutQuotes(name, own)]));
 }
 
-/** People put quotes around numbers and truth values, too. */
+/** Accepts quoted numbers and booleans. */
 function withoutQuotes(name: string, value: unknown): unknown {
   if (typeof value !== 'string') return value;
   if (NUMBERS.has(name) && /^[0-9]{1,15}$/.test(value)) return Number(value);
@@ -124,7 +127,10 @@ interface Changed {
   readonly fields: Document;
 }
 
-/** The document without the values that flags such as `--tag zone-` take away, and the fields that are left to set. Beside one that goes, the others of its map stay. */
+/**
+ * Applies removals such as `--tag zone-` to the document, keeping the map's other entries. Also returns the fields that
+ * remain to be set.
+ */
 function withoutRemoved({ document, fields }: Changed): Changed {
   const left: Record<string, unknown> = { ...document };
   const toSet: Record<string, unknown> = { ...fields };
@@ -139,7 +145,7 @@ function withoutRemoved({ document, fields }: Changed): Changed {
     left[field] = map;
     const set = Object.entries(given as Document).filter(([name]) => !removed.includes(name));
     if (set.length === 0) delete toSet[field];
-    // Of the options of an executor `put` decides itself which ones stay.
+    // `mergeFlags` decides which executor options are kept.
     else toSet[field] = field === 'executor_config' ? Object.fromEntries(set) : { ...map, ...Object.fromEntries(set) };
   }
   return { document: left, fields: toSet };

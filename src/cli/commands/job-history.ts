@@ -1,4 +1,4 @@
-/** `carillon job executions` and `fires`: what became of a job. */
+/** `carillon job executions` and `job fires`: a job's history. */
 import { type Command, Option } from 'commander';
 import { parseExactly } from '../../base/json-parts.ts';
 import { parseItems, parseReply } from '../../client/client.ts';
@@ -9,7 +9,7 @@ import { duration, outputText, pastTime, table, when, zoneOfJob } from './output
 
 type Row = Readonly<Record<string, unknown>>;
 
-/** Those that wait come first, and so many fit an answer over NATS. */
+/** Pending runs are listed first; this many fit in a NATS response. */
 const RUNS_MAX = 1_000;
 
 export function addHistoryCommands(job: Command): void {
@@ -39,7 +39,7 @@ function addExecutions(job: Command): void {
       return 0;
     }
     const hasOutput = flags.output === true || isJson;
-    // Nobody reads the output in a table.
+    // The table does not show output, so do not fetch it.
     const query = hasOutput ? {} : { output_size_limit: '0' };
     const end = wholeNumber('--limit', flags.limit ?? EXECUTIONS);
     const reply = await askList(session, { operation: 'executions', name, query }, { end });
@@ -67,7 +67,7 @@ interface ExecutionsFlags extends ClientFlags {
   readonly output?: boolean;
 }
 
-/** They have no executions yet, and would not be seen. */
+/** Pending runs have no executions yet, so the table would not show them. */
 function waitingText(runs: number): string {
   if (runs === 0) return '';
   if (runs === RUNS_MAX) return `${runs} runs or more wait for a node with a free slot\n`;
@@ -98,7 +98,7 @@ function printOutput(row: Row, print: (text: string) => void): void {
   const { text, cut, ending } = shownOutput(row);
   print(`${outputText([{ node: textOf(row['node_name']), output: text }])}${ending}`);
   if (cut !== undefined) process.stderr.write(`${textOf(row['id'])}: ${cut}\n`);
-  // An empty output would read as a job that prints nothing.
+  // Otherwise the empty output would suggest that the job prints nothing.
   if (textOf(row['outcome']) === '-') process.stderr.write(`${textOf(row['id'])}: runs; its output comes at its end\n`);
 }
 

@@ -1,18 +1,21 @@
-/** The line on which a job, or a field of it, stands in its file. The file is read again for that: only faults ask. */
+/**
+ * Finds the line number of a job or field in its file. This parses the file again, which is fine because only errors
+ * need it.
+ */
 import type { Node } from 'yaml';
 
-/** Where a job stands in a text of YAML, of which JSON is a part. */
+/** A job's position in YAML or JSON text. */
 export interface JobPlace {
   readonly text: string;
-  /** Lines of the file above the text. */
+  /** Number of lines in the file before `text`. */
   readonly linesBefore: number;
-  /** Which document of the text, from 0 on. */
+  /** Zero-based index of the YAML document. */
   readonly document: number;
-  /** Undefined: the document is the job itself, and no list. */
+  /** Index in the list; undefined if the document is a single job. */
   readonly item: number | undefined;
 }
 
-/** `field`: as faults name it, such as `tags.role`; one that is not there has the line of what should hold it. */
+/** `field` is a path such as `tags.role`. For a missing field, returns the line of its closest ancestor. */
 export async function lineOf({ text, linesBefore, document, item }: JobPlace, field = ''): Promise<number> {
   const { isMap, isSeq, isScalar } = await import('yaml');
   const { roots, lines } = await parsed(text);
@@ -25,7 +28,7 @@ export async function lineOf({ text, linesBefore, document, item }: JobPlace, fi
       const [name, wanted] = [nameOf(key), rest.toLowerCase()];
       return wanted.startsWith(name) && /^(?:[.[]|$)/.test(wanted.slice(name.length));
     });
-    // People write `command` for an option of the shell executor.
+    // The file may use the top-level `command` shorthand for an executor option.
     if (pair === undefined && rest.startsWith('executor_config.')) {
       rest = rest.slice('executor_config.'.length);
       continue;
@@ -38,7 +41,7 @@ export async function lineOf({ text, linesBefore, document, item }: JobPlace, fi
   return linesBefore + lines.linePos(offset).line;
 }
 
-/** Faults of one file come one after another. */
+/** One cache entry is enough, because errors are reported file by file. */
 let last: { readonly text: string; readonly parsed: ReturnType<typeof parse> } | undefined;
 
 function parsed(text: string): ReturnType<typeof parse> {

@@ -1,4 +1,4 @@
-/** `carillon job list`: what there is, when it runs next, and how it went. */
+/** `carillon job list`: each job's schedule, status, next run and counters. */
 import { type Command, Option } from 'commander';
 import { parseItems } from '../../client/client.ts';
 import { askList, askPages } from '../../client/pages.ts';
@@ -63,7 +63,7 @@ export function addListCommand(job: Command): void {
       textOf(item['name']),
       textOf(startText(item)),
       stateText(item, going.get(item['name'])),
-      // What is held back keeps its next time until that is decided.
+      // A paused or quarantined job still has a next time, at which it will not run.
       when(isPaused(item['paused'], nowMs) || 'quarantine' in item ? undefined : item['next'], nowMs),
       when(later(item['last_success'], item['last_error']), nowMs),
       textOf(item['success_count']),
@@ -79,16 +79,16 @@ export function addListCommand(job: Command): void {
 
 const RUNNING_MAX = 10_000;
 
-/** By job: `running`, or when the next attempt comes where none runs. Empty if no server lists runs. */
+/** Maps job names to `running`, or to the next retry time if no attempt is running. Empty if the request fails. */
 async function openRuns(ask: Session['ask'], nowMs: number): Promise<ReadonlyMap<unknown, string>> {
   const call = { operation: 'run-list', query: { state: 'running' } } as const;
   const { items } = await askPages({ ask }, call, RUNNING_MAX).catch(() => ({ items: [] }));
   const texts = items.map((run) => [run['job'], nextTryText(run, nowMs) ?? 'running'] as const);
-  // The last one counts.
+  // Sort `running` last, so that it wins in the map.
   return new Map(texts.sort(([, left], [, right]) => Number(left === 'running') - Number(right === 'running')));
 }
 
-/** One that hangs would look healthy by how its runs have ended. */
+/** Includes running and waiting runs, because a stuck job looks healthy judging by its finished runs. */
 function stateText(job: Document, going: string | undefined): string {
   const status = statusText(job);
   const parts = [status === '-' ? undefined : status, going, waitingText(job)].filter((part) => part !== undefined);
@@ -97,13 +97,13 @@ function stateText(job: Document, going: string | undefined): string {
 
 const LONG_MS = 60_000;
 
-/** What waits for so long does not find its place by itself, or is held by a pause. */
+/** Reports only long waits, which mean that the run cannot be placed or is paused. */
 function waitingText({ waiting_since: since }: Document): string | undefined {
   const forMs = typeof since === 'string' ? Date.now() - Date.parse(since) : 0;
   return forMs < LONG_MS ? undefined : `waits for ${duration(forMs)}`;
 }
 
-/** How runs ended says nothing of a job that has none any more, since no node takes them or its parent fails, say. */
+/** Whatever keeps a job from running takes precedence over the status of its last run. */
 function statusText({ disabled, paused, zone, status, missed, parent_status: parent, quarantine }: Document): string {
   if (quarantine !== undefined) return 'quarantined';
   if (disabled === true) return 'disabled';

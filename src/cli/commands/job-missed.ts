@@ -1,4 +1,4 @@
-/** `carillon job missed`: which nominal times did not run, as after an outage or a pause. */
+/** `carillon job missed`: lists scheduled times that did not run, for example after an outage or a pause. */
 import type { Command } from 'commander';
 import type { MissedLine } from '../../api/rows/job-answers.ts';
 import { acts, type ClientFlags, noteMore, wholeNumber } from './client-command.ts';

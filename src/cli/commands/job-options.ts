@@ -1,4 +1,4 @@
-/** The options of `carillon job put`: one for each field of a job, from its table. */
+/** The flags of `carillon job put`, generated from the table of job fields. */
 import { type Command, Option } from 'commander';
 import { CodedError } from '../../base/errors.ts';
 import { isJson } from '../../base/text.ts';
@@ -7,7 +7,7 @@ import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
 import { collect, wholeNumber } from './client-command.ts';
 import { pairs } from './name-values.ts';
 
-/** By the names that commander makes of the options: `startWithin` of `--start-within`. */
+/** Keyed by commander's attribute names: `startWithin` for `--start-within`. */
 export type JobFlags = Readonly<Record<string, unknown>>;
 
 const OPTIONS = DOCUMENT_FIELDS.flatMap(({ json, kind: { placeholder }, meaning, option }) => {
@@ -16,7 +16,7 @@ const OPTIONS = DOCUMENT_FIELDS.flatMap(({ json, kind: { placeholder }, meaning,
 });
 
 export function addJobOptions(command: Command): void {
-  // The longest option leaves less room for the texts than commander wraps them in by itself.
+  // The longest flag leaves less room for descriptions than commander's default minimum for wrapping.
   command.configureHelp({ minWidthToWrap: 30 });
   for (const { placeholder, meaning, name } of OPTIONS) {
     const isLong = placeholder.length > PLACEHOLDER_MAX;
@@ -33,27 +33,30 @@ export function addJobOptions(command: Command): void {
   for (const name of EXECUTOR_OPTIONS) command.addOption(new Option(`--${name} <value>`).hideHelp());
 }
 
-/** The words of a longer one stand in the text: all texts begin behind the longest option. */
+/** Longer placeholders move into the description, because the longest flag sets the column width. */
 const PLACEHOLDER_MAX = 30;
 
-/** A second `--after` adds to the first, as a second `--tag` does. */
+/** List flags such as `--after` accumulate when repeated. */
 const LISTS: ReadonlySet<string> = new Set(['<jobs>', '<names>']);
 
 function joined(text: string, earlier: string | undefined): string {
   return earlier === undefined ? text : `${earlier}, ${text}`;
 }
 
-/** Other words for an option: they can mean nothing else. */
+/** Hidden flag aliases. */
 const SYNONYMS = Object.entries({ cron: 'schedule', tz: 'timezone', label: 'metadata' }).flatMap(([word, meant]) =>
   OPTIONS.filter(({ name }) => name === meant).map((option) => [word, option] as const),
 );
 
-/** As commander names the value of an option. */
+/** Returns commander's attribute name for a flag. */
 function keyOf(option: string): string {
   return new Option(`--${option}`).attributeName();
 }
 
-/** The manual's Markdown as a terminal shows it: links as their texts, an object as the option takes it. */
+/**
+ * Converts the reference's Markdown for the terminal: drops code marks and link targets, and shows objects as
+ * `name=value`.
+ */
 function plainText(meaning: string): string {
   return meaning
     .replaceAll('`', '')
@@ -61,10 +64,12 @@ function plainText(meaning: string): string {
     .replace(/\{"(.+)": (.+)\}/, '$1=$2');
 }
 
-/** Options of the shell executor that people try as flags. They are known so that the refusal can say where they belong. */
+/**
+ * Shell executor options that users try as flags. They are registered only so that the error can show the right syntax.
+ */
 const EXECUTOR_OPTIONS = ['cwd', 'su'];
 
-/** The fields of a document that the options name. */
+/** Converts flags to job fields. */
 export function fieldsOf(flags: JobFlags): Record<string, unknown> {
   for (const name of EXECUTOR_OPTIONS) {
     if (flags[name] === undefined) continue;
@@ -76,7 +81,7 @@ export function fieldsOf(flags: JobFlags): Record<string, unknown> {
     const synonym = SYNONYMS.find(([, option]) => option.name === name)?.[0] ?? '';
     const given = flags[keyOf(name)] ?? flags[synonym];
     if (given === undefined) continue;
-    // Node puts this character in place of each byte of an argument that is not UTF-8.
+    // Node replaces invalid UTF-8 in arguments with U+FFFD.
     if (JSON.stringify(given).includes('\ufffd')) {
       const remedy = 'use a terminal of UTF-8, or put the job from a file';
       throw new CodedError('invalid', `--${name} ${JSON.stringify(given)}: its text is not UTF-8; ${remedy}`);
@@ -86,10 +91,10 @@ export function fieldsOf(flags: JobFlags): Record<string, unknown> {
   return fields;
 }
 
-/** Stands for a value that a flag such as `--tag zone-` takes away. JSON has no such value. */
+/** Marks an entry that a flag such as `--tag zone-` removes. It cannot occur in JSON. */
 export const REMOVED = undefined;
 
-/** A processor has options of its own, such as `files={"log_dir": "/logs"}`, or none: `log=`. */
+/** Processor values are JSON options, such as `files={"log_dir": "/logs"}`, or empty: `log=`. */
 function valuesOf(flag: string, set: readonly string[]): Readonly<Record<string, Json>> {
   const values = pairs(flag, set);
   if (flag !== '--processors') return values;
@@ -108,7 +113,7 @@ function fieldValue(flag: string, placeholder: string, given: unknown): unknown 
     ) as [string[], string[]];
     return { ...Object.fromEntries(gone.map((text) => [text.slice(0, -1), REMOVED])), ...valuesOf(flag, set) };
   }
-  // Where a word may stand in place of the number, the server says which.
+  // If the flag also accepts keywords, the server validates them.
   const isNumber = placeholder === '<n>' || (placeholder.endsWith('|n>') && /^[0-9]+$/.test(String(given)));
   return isNumber ? wholeNumber(flag, String(given)) : given;
 }

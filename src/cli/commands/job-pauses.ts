@@ -1,6 +1,6 @@
 /**
- * Pauses of jobs that come from elsewhere. A put stores no pause, so a job that is new here would fire though it is held back where it
- * comes from. An existing job keeps the pause that it has here, or has none: a saved file can be put again and again.
+ * Carries over the pauses of jobs exported from another cluster. Saving a job does not store its pause, so a new job
+ * would otherwise fire. An existing job keeps its current pause state, so a file can be applied repeatedly.
  */
 import { CodedError } from '../../base/errors.ts';
 import { isOfOneRequest, parseItems } from '../../client/client.ts';
@@ -9,15 +9,15 @@ import type { Document } from './job-file.ts';
 import { metadataQuery } from './name-values.ts';
 import { isPaused, pauseText } from './pause-text.ts';
 
-/** The `paused` of a document, while it lasts. */
+/** Returns the document's `paused` field, unless the pause has expired. */
 export function pauseOf({ paused }: Document): Document | undefined {
   const isPause = paused !== null && typeof paused === 'object';
   return isPause && isPaused(paused, Date.now()) ? (paused as Document) : undefined;
 }
 
 /**
- * A cluster without jobs gets the pauses that jobs of the list share, and they can be resumed together as before. Elsewhere such a
- * pause would hold back other jobs too. Gives the documents whose pauses are still to be set, one by one.
+ * In a cluster without jobs, recreates the shared (label or all-jobs) pauses, so that they can be resumed together. In
+ * any other cluster they would affect unrelated jobs. Returns the documents that still need an individual pause.
  */
 export async function withSharedPauses(
   session: Session,
@@ -38,7 +38,7 @@ export async function withSharedPauses(
   return new Set(paused.filter((document) => !shared.includes(document)));
 }
 
-/** Puts a paused job that is new here: disabled, until its pause is set. `put` is given the document to put. */
+/** Creates a paused job: saves it disabled, pauses it, then saves it as given. */
 export async function putPaused<Outcome extends { readonly isReplaced: boolean; readonly text: string }>(
   { ask }: Session,
   document: Document,
@@ -48,7 +48,7 @@ export async function putPaused<Outcome extends { readonly isReplaced: boolean; 
   if (first instanceof CodedError) return first;
   const name = textOf(document['name']);
   const pause = pauseOf(document);
-  // A pause that jobs share here may hold it back already, as the one where it comes from.
+  // A shared pause in this cluster may already cover the job.
   const isHeld = pause?.['label'] !== undefined && pauseOf(JSON.parse(first.text) as Document) !== undefined;
   try {
     if (!isHeld) await ask({ operation: 'pause', name, query: pauseQuery(pause) });

@@ -1,6 +1,6 @@
 /**
- * The plan for a set of job files: the servers say what each job would change, and refuse what a put would refuse. What jobs are to each
- * other is judged here, since the servers see a part of them at a time.
+ * Builds the plan for a set of job files. The server validates and diffs each job. Dependencies between jobs are
+ * checked here, because the server sees only one batch at a time.
  */
 import type { PlannedJob } from '../../api/rows/plan-answers.ts';
 import { CodedError } from '../../base/errors.ts';
@@ -19,24 +19,24 @@ export interface PlannedPut {
   readonly planned: PlannedJob;
 }
 
-/** With its place in the file, for faults. */
+/** Includes the position in the file, for error messages. */
 interface PlacedPut extends PlannedPut {
   readonly found: FoundJob;
 }
 
 export interface JobPlan {
-  /** Jobs that are new or change, parents first. */
+  /** New and changed jobs, parents first. */
   readonly puts: readonly PlannedPut[];
-  /** Jobs as they are stored, children first. */
+  /** Stored jobs to delete, children first. */
   readonly removals: readonly Document[];
-  /** Jobs that an operator has disabled, and whose files say nothing of that. */
+  /** Jobs that stay disabled: an operator disabled them and their files do not set `disabled`. */
   readonly kept: readonly string[];
   readonly unchanged: number;
-  /** With any of them nothing may be written. */
+  /** If there are any errors, the plan must not be applied. */
   readonly faults: readonly string[];
 }
 
-/** `labels`: jobs with all of them, and in no file, are removed; undefined: none are. */
+/** If `labels` is given, jobs that have all of them and are in no file are pruned. */
 export async function planJobs(
   session: Session,
   jobs: readonly FoundJob[],
@@ -61,7 +61,7 @@ export async function planJobs(
   };
 }
 
-/** An answer that NATS cannot carry is asked for in halves. */
+/** Splits the batch in half if the response is too large for NATS. */
 async function ask(session: Session, part: readonly Document[]): Promise<readonly PlannedJob[]> {
   try {
     const reply = await session.ask({ operation: 'plan', body: JSON.stringify(part) });
@@ -99,7 +99,7 @@ async function parentFaults(planned: readonly PlacedPut[], removals: readonly Do
     const name = String(found.document['name']);
     const field = after === null ? 'parent_job' : 'after';
     const { parents: stored = [] } = now;
-    // What is stored counts as far as no file changes it.
+    // Stored dependencies apply only where no file overrides them.
     const isStoredRing = stored.includes(name) && stored.every((one) => one === name || !inFiles.has(one));
     const isRing = isStoredRing || ancestorsOf(found.document, inFiles).has(name);
     for (const parent of parentsIn(found.document)) {
@@ -120,12 +120,12 @@ function ancestorsOf(document: Document, parents: ReadonlyMap<string, readonly s
 }
 
 interface Removals {
-  /** As they are stored, children first. */
+  /** Stored jobs, children first. */
   readonly removals: readonly Document[];
   readonly faults: readonly string[];
 }
 
-/** `--prune`: jobs with the labels that are in no file. `names`: those of the files. */
+/** Finds the jobs to prune: those that have the labels and are not among the files' job `names`. */
 async function findRemovals(
   session: Session,
   labels: readonly string[],

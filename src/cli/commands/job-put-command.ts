@@ -1,4 +1,4 @@
-/** `carillon job put`: its options and examples. */
+/** Defines `carillon job put`: its options and examples. */
 import type { Command } from 'commander';
 import { CodedError } from '../../base/errors.ts';
 import { type ClientFlags, fail, withClientFlags, withSession } from './client-command.ts';

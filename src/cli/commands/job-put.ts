@@ -1,4 +1,4 @@
-/** Stores the jobs of `carillon job put`, many by one call, and tells of them in the order of the list. */
+/** Saves the jobs of `carillon job put` in batches, and reports the results in input order. */
 import { LIST_JOBS_MAX, TOGETHER_MAX } from '../../api/json-text.ts';
 import { unknownFieldsError } from '../../api/unknown-fields.ts';
 import { CodedError } from '../../base/errors.ts';
@@ -21,16 +21,16 @@ import { lostSettings } from './lost-settings.ts';
 import { when } from './output.ts';
 import { heldText } from './pause-text.ts';
 
-/** Servers take a third more, and add to each job what only they know. */
+/** Servers accept a third more; the margin is for the fields they add to each job. */
 const BYTES_PER_CALL = 384 * 1024;
 
 export interface PutOptions {
   readonly runOnCreate: boolean;
-  /** The document comes from another command, such as `carillon job get`, and must not undo what others have changed since. */
+  /** The input is piped, for example from `carillon job get`, and must not overwrite concurrent changes. */
   readonly isPiped: boolean;
 }
 
-/** What is wrong with one job of a list keeps none of the others out; its children are refused in turn. */
+/** A rejected job does not stop the rest of a list, though its children are rejected too. */
 export async function putJobs(
   session: Session,
   documents: readonly Document[],
@@ -47,7 +47,7 @@ export async function putJobs(
   let stored = 0;
   let refused = 0;
   try {
-    // By one entry each, so that an error says how far it came.
+    // One log entry per batch, so that an error can say exactly which jobs were stored.
     for (const part of partsOf(documents, putting.paused, TOGETHER_MAX)) {
       for (const outcome of await putKnown(session, part, putting)) {
         if (outcome instanceof CodedError) {
@@ -72,7 +72,7 @@ export async function putJobs(
   return 0;
 }
 
-/** Lists that a server takes. Those in `alone` are each a part of their own. */
+/** Splits documents into batches within the server's limits. Each document in `alone` gets its own batch. */
 export function* partsOf(
   documents: readonly Document[],
   alone: ReadonlySet<Document> = new Set(),
@@ -94,17 +94,17 @@ export function* partsOf(
   if (part.length > 0) yield part;
 }
 
-/** What a server of an older build, which takes no lists, says by HTTP and by NATS. */
+/** Error codes, over HTTP and NATS, from older servers that do not support batches. */
 const UNKNOWN: ReadonlySet<string> = new Set(['not-found', 'no-leader']);
 
 interface Stored {
   readonly job: Document;
-  /** Of the job, as the server wrote it. */
+  /** The job's JSON as the server sent it. */
   readonly text: string;
   readonly isReplaced: boolean;
-  /** Of one by itself the session has told them. */
+  /** Unset for single requests, whose warnings the session has already printed. */
   readonly warnings?: string;
-  /** Settings of the job before that this one does not have. */
+  /** Settings that the previous version had and this one lacks. */
   readonly lost?: readonly string[];
 }
 
@@ -113,11 +113,11 @@ interface Putting {
   readonly isPiped: boolean;
   readonly isLong: boolean;
   readonly paused: ReadonlySet<Document>;
-  /** For a list that shows versions. */
+  /** Set if the list's documents carry versions. */
   readonly stored?: StoredJobs;
 }
 
-/** As `putPart`, but jobs with fields that no job has are refused here: servers would store them without. */
+/** Like `putBatch`, but rejects jobs with unknown fields, which the server would silently drop. */
 async function putKnown(
   session: Session,
   part: readonly Document[],
@@ -129,7 +129,7 @@ async function putKnown(
   return errors.map((error) => error ?? (outcomes.shift() as Stored | CodedError));
 }
 
-/** For each job what became of it. Throws what is about none of them. */
+/** Returns one outcome per job. Throws errors that are not specific to a job. */
 async function putPart(
   session: Session,
   part: readonly Document[],
@@ -151,13 +151,13 @@ async function jobsBefore(
   part: readonly Document[],
   { isPiped, isLong }: Putting,
 ): Promise<readonly (Document | undefined)[]> {
-  // Nobody reads what each job of a longer list has lost.
+  // Skip the lookups for long lists, where the warnings would not be read.
   if (session.isJson || isLong) return [];
   return Promise.all(
     part.map(async (document) => {
-      // Who edits what `job get` shows leaves out a setting on purpose.
+      // A setting missing from edited `job get` output was removed on purpose.
       if (isPiped && document['modified_index'] !== undefined) return undefined;
-      // If this look fails, the put itself says what is wrong.
+      // If the lookup fails, the save will report the problem.
       return storedJob(session, document).catch(() => undefined);
     }),
   );
@@ -172,7 +172,7 @@ async function putTogether(
   const versioned = stored && withVersions(part, stored);
   const call =
     versioned === undefined ? ({ operation: 'put-list', query } as const) : ({ operation: 'apply' } as const);
-  // Only one by one can jobs both keep their version and run at once.
+  // No batch operation supports both version checks and --run-on-create.
   const isOneByOne = versioned !== undefined && Object.keys(query).length > 0;
   const reply = isOneByOne
     ? undefined
@@ -188,7 +188,7 @@ async function putTogether(
   return outcomes;
 }
 
-/** A job that has changed and is as the document says is stored all the same, as if the put had come first. */
+/** Treats a version conflict as success if the stored job already matches the document. */
 async function refusedPut(session: Session, document: Document, error: CodedError): Promise<Stored | CodedError> {
   if (error.code !== 'changed') return error;
   const stored = (await isAsStored(session, document)) ? await storedJob(session, document) : undefined;
@@ -204,7 +204,7 @@ async function putAlone(session: Session, document: Document, putting: Putting):
   const put = async (wanted: Document): Promise<Stored | CodedError> => {
     const call = { operation: 'put', body: JSON.stringify(wanted), ifMatch } as const;
     try {
-      // What is put only until it is paused does not run.
+      // Do not run the temporary disabled version of a paused job.
       const reply = await session.ask({ ...call, query: wanted === document ? query : {} }, subjectOf(document));
       const isReplaced = reply.header('Carillon-Replaced') === 'true';
       return { job: session.isJson ? {} : parseReply(reply), text: reply.text, isReplaced };
@@ -225,7 +225,7 @@ function readItem({ outcome, job, warnings, problem }: Document, where: string):
 function tell({ isJson, print, warn, where }: Session, { job, text, isReplaced, warnings, lost = [] }: Stored): void {
   if (warnings !== undefined) warn(`${subjectOf(job)}: ${warnings}`);
   if (isJson) return print(`${text}\n`);
-  // Who took a name that is taken should notice while the old job is still in mind.
+  // Make an accidental overwrite visible.
   const place = isReplaced ? ' in place of the one before' : '';
   print(`job ${textOf(job['name'])} is stored${place}, ${heldText(job) || nextText(job, where)}\n`);
   if (lost.length > 0) warn(`${subjectOf(job)}: the job lost: ${lost.join(', ')}`);

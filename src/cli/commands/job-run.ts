@@ -1,4 +1,4 @@
-/** `carillon job run`: runs a job, shows what it printed, and ends with its exit code. */
+/** `carillon job run`: starts a run, prints its output, and exits with its exit code. */
 import { type Command, Option } from 'commander';
 import { WrittenJson, writeJson } from '../../api/json-text.ts';
 import { CodedError } from '../../base/errors.ts';
@@ -26,7 +26,7 @@ export interface RunChangeFlags {
   readonly node?: string;
 }
 
-/** When the run begins, and which key it has. */
+/** Flags for the run's start time, keys and priority. */
 interface TermFlags {
   readonly at?: string;
   readonly delay?: string;
@@ -46,7 +46,7 @@ interface RunFlags extends ClientFlags, RunChangeFlags, TermFlags {
   readonly again?: boolean;
 }
 
-/** For the way of the answer, beyond the time that the server waits. */
+/** Added to the server-side timeout to allow for the response to arrive. */
 const GRACE_MS = 15_000;
 
 export function addRunCommand(job: Command): void {
@@ -104,7 +104,7 @@ interface RunCall extends ClientCall {
 }
 
 async function runJob(session: Session, name: string, flags: RunFlags): Promise<number> {
-  // Before anything runs: whoever has mistyped it wants to try again.
+  // Validate before starting the run, so that the command can safely be corrected and repeated.
   const timeoutMs = readTimeout(flags.timeout);
   const isLive = flags.follow === true || (process.stdout.isTTY === true && !session.isJson);
   if (flags.again === true && flags.requestId === undefined)
@@ -112,12 +112,12 @@ async function runJob(session: Session, name: string, flags: RunFlags): Promise<
   const mayBeThere = flags.requestId !== undefined || flags.key !== undefined;
   const isNamed = flags.wait && (isLive || flags.stopOnInterrupt === true || mayBeThere);
   const job = isNamed || flags.payload !== undefined ? parseReply(await session.ask({ operation: 'get', name })) : {};
-  // Only functions and workers take JSON: to all else a payload is text, which comes there as it was written.
+  // Only functions and workers take JSON; all other executors get the payload verbatim.
   const given = changeOf(flags, takesJson(String(job['executor'])), termsOf(flags));
   const call: RunCall = { operation: 'run', name, ...given, requestId: flags.requestId ?? crypto.randomUUID() };
   const isLater = flags.at !== undefined || hasDelay(flags.delay ?? job['delay']);
   if (!flags.wait || isLater) return beginRun(session, call, flags);
-  // How a run has ended whose job is deleted with it, only the answer to its own question tells.
+  // An ephemeral job is deleted with its run, so only the request that started the run can return the result.
   return isNamed && job['ephemeral'] !== true
     ? followRun(session, call, flags, isLive)
     : awaitRun(session, call, flags, timeoutMs);
@@ -129,7 +129,7 @@ async function beginRun(session: Session, call: RunCall, flags: RunFlags): Promi
   return 0;
 }
 
-/** What the call has changed of the delayed run that was there, what stays, and how to move that. */
+/** Describes what the request changed in an existing delayed run with the same key. */
 function newsText(flags: RunFlags, { begins_at: begins }: RunAnswer, zone: unknown): string {
   const { onSameKey = 'keep', at, delay } = flags;
   const until = begins === undefined ? '' : ` until ${shownTime(Date.parse(begins), zone as string | undefined)}`;
@@ -139,7 +139,7 @@ function newsText(flags: RunFlags, { begins_at: begins }: RunAnswer, zone: unkno
   return `${until}: ${given}${isTimeKept ? '; to move it to another time: --on-same-key postpone' : ''}`;
 }
 
-/** Says if an earlier command has begun the run under the same id. */
+/** Starts the run, and notes if the request ID or key matched an existing one. */
 async function beginOnce(session: Session, call: RunCall, flags: RunFlags): Promise<ClientReply> {
   const { requestId, again } = flags;
   const begun = await begin(session, call);
@@ -156,7 +156,7 @@ async function beginOnce(session: Session, call: RunCall, flags: RunFlags): Prom
   return begun;
 }
 
-/** The key is that of the job, or there is none: then this command has asked twice, since the first answer was lost. */
+/** Reports a deduplicated run. If there is no key, the repeat was this command's own retry after a lost response. */
 function noteKey(session: Session, begun: ClientReply, flags: RunFlags): void {
   const { key = parseReply(begun)['key'] } = flags;
   const run = runIn(begun);
@@ -164,14 +164,14 @@ function noteKey(session: Session, begun: ClientReply, flags: RunFlags): void {
   if (key) session.note(`run ${run.id} has the key ${key}, and is ${run.state}${news}`);
 }
 
-/** The same call again begins nothing, and tells which run it is. */
+/** Idempotent: repeating the request returns the same run. */
 function begin({ ask }: Session, call: RunCall, query: ClientCall['query'] = {}): Promise<ClientReply> {
   return ask({ ...call, query: { wait: 'false', ...query } }).catch((cause: unknown) => {
     throw mayGoOn(call.name, cause);
   });
 }
 
-/** Knows which run it is, so that people see what it prints meanwhile, and Ctrl-C can stop it. */
+/** Starts the run and then waits by its ID, which allows streaming the output and stopping the run on Ctrl-C. */
 async function followRun(session: Session, call: RunCall, flags: RunFlags, isLive: boolean): Promise<number> {
   const patient = withPatience(session);
   let id: string | undefined;
@@ -187,13 +187,13 @@ async function followRun(session: Session, call: RunCall, flags: RunFlags, isLiv
   }
 }
 
-/** Asks once, for the end of the run. */
+/** Starts the run and waits for it in a single request. */
 async function awaitRun(session: Session, call: RunCall, flags: RunFlags, timeoutMs: number): Promise<number> {
   const beganMs = performance.now();
   const waiting = noteWaiting(session, call.name);
   const answer = session.ask({ ...call, query: { timeout: flags.timeout }, timeoutMs: timeoutMs + GRACE_MS });
   if (flags.stopOnInterrupt !== true) process.once('SIGINT', () => interrupt(session, call.name));
-  // Not before the signal: a second call could overtake the first, whose job may then be gone.
+  // Fetch the ID only on the signal: an earlier second request could overtake the first, whose job might then be gone.
   else stopOnInterrupt(session, async () => runIn(await begin(session, call)).id);
   const reply = await answer
     .catch((cause: unknown) => {
@@ -213,7 +213,7 @@ async function awaitRun(session: Session, call: RunCall, flags: RunFlags, timeou
   return exitCodeOfRun(run.state, run.executions);
 }
 
-/** Whether the job lets its runs begin later: nobody waits for them. */
+/** Whether the job has a default delay. The command does not wait for delayed runs. */
 async function isDelayed({ ask }: Session, name: string): Promise<boolean> {
   return hasDelay(parseReply(await ask({ operation: 'get', name }))['delay']);
 }
@@ -232,7 +232,7 @@ function termsOf({ at, delay, key, onSameKey, keyFor, concurrencyKey, priority }
   return { at, delay, key, on_same_key: onSameKey, key_for: keyFor, concurrency_key: concurrencyKey, priority };
 }
 
-/** What the run is given in place of what its job says. */
+/** Builds the request body with the per-run overrides. */
 export function changeOf(
   { command, env, payload, input, tag, node }: RunChangeFlags,
   isJsonPayload = false,
@@ -250,7 +250,7 @@ export function changeOf(
   return change === '{}' ? {} : { body: change };
 }
 
-/** A server that dies, or cannot say what became of the call, takes no run with it. */
+/** After a timeout or an unknown outcome, adds that the run may have started anyway. */
 function mayGoOn(name: string, cause: unknown): unknown {
   const isUnknown = cause instanceof CodedError && (cause.code === 'outcome-unknown' || cause.code === 'deadline');
   if (!isUnknown) return cause;
@@ -259,9 +259,9 @@ function mayGoOn(name: string, cause: unknown): unknown {
   return new CodedError(cause.code, text, { cause });
 }
 
-/** Who waits is not who runs it. `id`: where the server has told it before the end of the run. */
+/** Exits on Ctrl-C, leaving the run running. `id` is set if it is already known. */
 function interrupt({ note, where, isJson }: Session, name: string, id?: string): never {
-  // Below the ^C that a terminal shows.
+  // The newline moves past the terminal's ^C.
   const text =
     id === undefined
       ? `the run of job ${name} goes on, if it had begun; look at it with: carillon job executions ${name}${where}`
@@ -270,7 +270,7 @@ function interrupt({ note, where, isJson }: Session, name: string, id?: string):
   process.exit(INTERRUPTED);
 }
 
-/** `isOver`: the time to wait, not the run. */
+/** Throws for a run that is still unfinished. `isOver` means that the timeout has expired. */
 async function goesOn(
   session: Session,
   asked: { readonly name: string; readonly run: RunAnswer; readonly flags: RunFlags; readonly isOver: boolean },
@@ -288,7 +288,7 @@ async function goesOn(
   throw new CodedError('deadline', `run ${run.id} of job ${name} ${words}`);
 }
 
-/** The answer has the state in which it was accepted. */
+/** Fetches the current state; the response has only the state at the time the run was accepted. */
 async function runNow(session: Session, name: string, run: RunAnswer): Promise<Pick<RunAnswer, 'state' | 'reason'>> {
   const seen = await session.ask({ operation: 'run-get', name, id: run.id }).catch(() => undefined);
   return seen === undefined ? run : (parseReply(seen) as unknown as RunAnswer);

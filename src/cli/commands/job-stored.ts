@@ -1,11 +1,11 @@
-/** How a document of a job relates to the job of its name that the cluster has. */
+/** Compares job documents with the stored jobs of the same name, for optimistic concurrency control. */
 import { CodedError } from '../../base/errors.ts';
 import { parseItems, parseReply } from '../../client/client.ts';
 import { askList } from '../../client/pages.ts';
 import { type Session, textOf } from './client-command.ts';
 import type { Document } from './job-file.ts';
 
-/** Undefined: no job has the name. */
+/** Returns undefined if the job does not exist. */
 export async function storedJob({ ask }: Pick<Session, 'ask'>, document: Document): Promise<Document | undefined> {
   const name = textOf(document['name']);
   try {
@@ -16,10 +16,10 @@ export async function storedJob({ ask }: Pick<Session, 'ask'>, document: Documen
   }
 }
 
-/** By name. */
+/** Keyed by name. */
 export type StoredJobs = ReadonlyMap<unknown, Document>;
 
-/** More are cheaper to read as a list of all. */
+/** Above this many jobs, listing all is cheaper than individual lookups. */
 export const LOOKS_MAX = 100;
 
 export async function storedJobs(session: Session, documents: readonly Document[]): Promise<StoredJobs> {
@@ -31,8 +31,8 @@ export async function storedJobs(session: Session, documents: readonly Document[
 }
 
 /**
- * The documents of a list with the versions that each must still have, as `apply` takes them. Undefined if no version is one of this
- * cluster: the list was written by hand, or comes from elsewhere.
+ * Adds to each document the version that `apply` must find. Returns undefined if no document has a version from this
+ * cluster, as in a handwritten or foreign list.
  */
 export function withVersions(documents: readonly Document[], stored: StoredJobs): readonly Document[] | undefined {
   const isSeen = (document: Document) => versionOf(document, stored.get(document['name'])) !== undefined;
@@ -40,22 +40,22 @@ export function withVersions(documents: readonly Document[], stored: StoredJobs)
   return documents.map((document) => {
     const { id, name, modified_index: seen } = document;
     const now = stored.get(name)?.['modified_index'] ?? null;
-    // A job that the list shows under its own name, and that is gone, has been deleted since.
+    // An exported job that no longer exists was deleted since the export.
     const isGone = now === null && id === name && typeof seen === 'number';
     return { ...document, modified_index: isSeen(document) || isGone ? seen : now };
   });
 }
 
-/** Whether a put would change nothing, so that a refused one has lost nothing either. */
+/** Whether saving the document would change nothing. */
 export async function isAsStored({ ask }: Session, document: Document): Promise<boolean> {
-  // Servers of earlier builds make no plans.
+  // Older servers do not support `plan`.
   const reply = await ask({ operation: 'plan', body: JSON.stringify([document]) }).catch(() => undefined);
   return reply !== undefined && parseItems(reply)[0]?.['outcome'] === 'unchanged';
 }
 
 /**
- * The version that a document shows, as `If-Match` takes it. Undefined if the document was written by hand, or shows another job: one
- * of another name, of another cluster, or deleted since.
+ * Returns the document's version as an `If-Match` value. Returns undefined if the document is handwritten or describes
+ * a different job (renamed, from another cluster, or since deleted).
  */
 export function versionOf(document: Document, stored: Document | undefined): string | undefined {
   const index = document['modified_index'];
@@ -63,7 +63,7 @@ export function versionOf(document: Document, stored: Document | undefined): str
   return typeof index === 'number' && isSame ? `"${index}"` : undefined;
 }
 
-/** Behind the refusal of a put whose job has changed. */
+/** Adds advice to a version conflict error. */
 export function changedError({ code, message }: CodedError, document: Document | undefined, where: string): CodedError {
   const again = `carillon job get ${textOf(document?.['name'])} --json${where} | … | carillon job put -${where}`;
   const advice = 'To replace it all the same, name a file in place of -. To change it as it is now';

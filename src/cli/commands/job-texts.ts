@@ -1,4 +1,4 @@
-/** The jobs of a text, in JSON or in YAML. Which of both it is shows by its beginning: names of files mislead. */
+/** Parses jobs from JSON or YAML. The format is detected from the content, because file extensions are unreliable. */
 import { withWrittenTexts } from '../../api/written-options.ts';
 import { describeForeign } from '../../base/foreign-text.ts';
 import { parseJsonTexts } from '../../base/text.ts';
@@ -9,24 +9,24 @@ export interface JobText {
   /** A job, or a list of jobs. */
   readonly value: unknown;
   readonly place: Omit<JobPlace, 'item'>;
-  /** What its reader is not sure of. */
+  /** Parser warnings. */
   readonly doubts?: readonly string[];
 }
 
 interface TextSource {
   readonly file: string;
-  /** Begins messages. */
+  /** Prefix for error messages. */
   readonly what: string;
 }
 
-/** Throws `invalid`, with the line. */
+/** Throws `invalid` with the line number. */
 export async function parseJobTexts(text: string, { file, what }: TextSource): Promise<readonly JobText[]> {
   const isNamedYaml = /\.ya?ml$/i.test(file);
   if (JSON_BEGIN.test(text)) {
     try {
       return parseJson(text, what);
     } catch (error) {
-      // YAML has lists and maps in brackets too, with less quotes.
+      // It may be flow-style YAML.
       if (!isNamedYaml) throw error;
     }
   } else if (!isNamedYaml && isNoYaml(text)) return parseJson(text, what);
@@ -38,10 +38,10 @@ export async function parseJobTexts(text: string, { file, what }: TextSource): P
   }));
 }
 
-/** People put comments above JSON too, which its reader points at. */
+/** Matches after leading comments too, so that the JSON parser reports them. */
 const JSON_BEGIN = /^\s*(?:\/[/*].*\s+)*[{[]/;
 
-/** Then the reader of JSON says what it looks like. */
+/** For empty or foreign content, the JSON parser gives the better error. */
 function isNoYaml(text: string): boolean {
   return text.trim() === '' || describeForeign(text)?.startsWith('YAML') === false;
 }

@@ -1,4 +1,4 @@
-/** `carillon job versions` and `restore-version`: how a job was, who changed it, and the way back. */
+/** `carillon job versions` and `job restore-version`: a job's change history, and rollback. */
 import type { Command } from 'commander';
 import type { Version, WholeVersion } from '../../api/rows/audit-answers.ts';
 import { parseExactly } from '../../base/json-parts.ts';

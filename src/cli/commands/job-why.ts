@@ -1,4 +1,4 @@
-/** `carillon job why`: what became of one time of a job. */
+/** `carillon job why`: explains the outcome of one scheduled time. */
 import type { Command } from 'commander';
 import type { Run } from '../../api/rows/run-answers.ts';
 import { parseItems, parseReply } from '../../client/client.ts';
@@ -7,7 +7,7 @@ import { shownTime, staleCaveat } from './output.ts';
 
 interface Why {
   readonly time: string | null;
-  /** Of the job. Older servers do not tell it. */
+  /** The job's time zone. Older servers omit it. */
   readonly zone?: string;
   readonly outcome: string;
   readonly answer: string;
@@ -37,7 +37,7 @@ export function addWhy(job: Command): void {
   });
 }
 
-/** The steps of an answer show thousandths of seconds, which no nominal time of day has. */
+/** Users paste step times, which have milliseconds; scheduled times never do. */
 const STEP_TIME = /^(\d{1,2}:\d\d:\d\d)\.\d+$/;
 
 function ask(session: Session, name: string, time: string | undefined) {
@@ -58,7 +58,10 @@ async function whyText(session: Session, name: string, why: Why): Promise<string
 
 const RUNS_MAX = 1_000;
 
-/** Other commands show when runs began, ended and failed: people who ask about such a time mean the run. */
+/**
+ * Finds the run that was active at a time. Users often pass a start or end time from another command rather than the
+ * scheduled time.
+ */
 async function runAt(session: Session, name: string, time: string): Promise<Run | undefined> {
   const reply = await session.ask({ operation: 'runs', name, query: { _end: String(RUNS_MAX) } });
   const runs = parseItems(reply) as readonly unknown[] as readonly Run[];
@@ -69,7 +72,7 @@ async function runAt(session: Session, name: string, time: string): Promise<Run 
   );
 }
 
-/** `aside`: behind the time. */
+/** `aside` is inserted after the time. */
 function answerText(name: string, { time, zone = 'UTC', answer, steps, run }: Why, aside = ''): string {
   const about = time === null ? '' : shownTime(Date.parse(time), zone);
   const lines = steps.map(({ at, text }) => `  ${stepTime(Date.parse(at), zone, about)}  ${text}`);
@@ -77,7 +80,7 @@ function answerText(name: string, { time, zone = 'UTC', answer, steps, run }: Wh
   return `${[`job ${textOf(name)}${about && ` at ${about}`}${aside}: ${answer}`, ...lines, ...id].join('\n')}\n`;
 }
 
-/** On the same clock as the time that it is about, with the date where that is another one. */
+/** Formats a step's time in the job's zone, with the date only if it differs from that of the scheduled time. */
 function stepTime(atMs: number, zone: string, about: string): string {
   const [date = '', clock = ''] = shownTime(atMs, zone).split('T');
   const text = `${clock.slice(0, 8)}.${String(atMs % 1_000).padStart(3, '0')}`;

@@ -1,4 +1,4 @@
-/** `carillon run logs` and `carillon job logs`: what a run prints, also while it runs. */
+/** `carillon run logs` and `carillon job logs`: print or follow a run's output. */
 import type { Command } from 'commander';
 import type { LogEvent } from '../../api/call.ts';
 import { gapText, OutputLines } from '../../api/output-text.ts';
@@ -53,7 +53,7 @@ async function showLogs(
   const query = given({ follow: follow === true ? 'true' : undefined, node });
   const heard = noteSilence(session, id);
   for await (const { text } of unbroken(session, { operation: 'logs', id, query })) {
-    // Over NATS a sign of life is an event.
+    // Over NATS, keep-alives arrive as `waiting` events.
     if (!text.startsWith('{"type":"waiting"')) heard();
     if (session.isJson) await write(process.stdout, `${text}\n`);
     else {
@@ -61,16 +61,17 @@ async function showLogs(
       await write(process.stdout, output);
       await write(process.stderr, note);
     }
-    // As in `| head`: nobody reads any more.
+    // The pipe was closed, as by `| head`.
     if (!process.stdout.writable) break;
   }
   return 0;
 }
 
-/** Shows what a run prints while it runs, and gives its exit code. Throws where it takes longer than `timeout`. */
+/** Streams a run's output and returns its exit code. Throws after `timeout`. */
 export async function watchRun(session: Session, id: string, timeout?: string): Promise<number> {
   const printer = new LogPrinter(true);
-  // Where that fails the end of the run tells more: it may go on, on too many nodes to be followed.
+  // Streaming can fail while the run continues, for example if it has too many targets. The final state is printed
+  // instead.
   const shown = showLogs(session, id, { follow: true }, printer).catch(() => undefined);
   const { run } = await endOfRun(session, id, timeout);
   await shown;
@@ -78,12 +79,12 @@ export async function watchRun(session: Session, id: string, timeout?: string): 
   return exitCodeOfRun(run.state, run.executions ?? []);
 }
 
-/** Who reads slowly is waited for, rather than kept in memory. */
+/** Waits for the write to complete, so that a slow reader causes backpressure rather than buffering. */
 function write(stream: NodeJS.WriteStream, text: string): Promise<void> {
   return text === '' ? Promise.resolve() : new Promise((resolve) => void stream.write(text, () => resolve()));
 }
 
-/** What people see of the events of a run: its output, and beside it what that does not say. */
+/** The text to print for one log event. */
 export interface Printed {
   readonly output: string;
   /** For stderr. */
@@ -93,11 +94,11 @@ export interface Printed {
 const NOTHING: Printed = { output: '', note: '' };
 
 class LogPrinter {
-  /** Something about how the run went. */
+  /** Whether any output or outcome has been printed. */
   hasPrinted = false;
   readonly #isFollowing: boolean;
   #lines = new OutputLines(false);
-  /** Of jobs that have their streams told apart. */
+  /** Used for jobs that keep stdout and stderr separate. */
   #errorLines = new OutputLines(false);
 
   constructor(isFollowing: boolean) {
@@ -126,23 +127,23 @@ class LogPrinter {
           note: this.#errorLines.rest(event) + endText(event),
         };
       case 'end':
-        // Followed to an end that nobody has seen: the run was dropped meanwhile.
+        // If a followed run ends without a final state, it was evicted in the meantime.
         if (isKnown || (this.#isFollowing && !isFinished(event.run.state)))
           return { output: this.#lineEnd(), note: '' };
         this.hasPrinted = true;
         return { output: '', note: runEndText(event.run) };
       default:
-        // Of a newer server.
+        // An event type from a newer server.
         return NOTHING;
     }
   }
 
-  /** At a terminal the next prompt would stand on the last line, or be written over it. */
+  /** Ends the last line on a terminal, so that the prompt does not overwrite it. */
   #lineEnd(): string {
     return process.stdout.isTTY === true ? this.#lines.take({ execution: '', node_name: '', text: '' }) : '';
   }
 
-  /** The result, on a line of its own. Older servers do not tell it. */
+  /** Formats the result on its own line. Older servers omit it. */
   #resultText({ node_name, result = null }: Extract<LogEvent, { readonly type: 'execution-ended' }>): string {
     if (result === null) return '';
     return this.#lines.take({ execution: '', node_name, text: resultLine(result) });

@@ -1,18 +1,19 @@
-/** Which settings a job has lost by a put, which replaces it as a whole: people often mean to change one field. */
+/**
+ * Detects settings that `job put` has dropped. It replaces the whole job, but users often expect it to change one
+ * field.
+ */
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
 import { retryPolicy, STANDARD_RETRY } from '../../jobs/retry.ts';
 import type { Document } from './job-file.ts';
 
 export interface Replacing {
-  /** The job as it was. */
   readonly before: Document;
-  /** What was put: a setting that it names is no loss, whatever its value. */
+  /** The submitted document. A setting that it contains is never reported as lost. */
   readonly wanted: Document;
-  /** The job as it is now. */
   readonly after: Document;
 }
 
-/** Such as `retries 3` and `tags role=db`. */
+/** Returns descriptions such as `retries 3` and `tags role=db`. */
 export function lostSettings({ before, wanted, after }: Replacing): readonly string[] {
   return DOCUMENT_FIELDS.flatMap(({ json, kind, standard }) => {
     const normal = standard === null ? null : kind.write(standard);
@@ -22,13 +23,13 @@ export function lostSettings({ before, wanted, after }: Replacing): readonly str
   });
 }
 
-/** Another command or schedule is what the put is for. */
+/** Changing these is the usual purpose of the command. */
 const REPLACED: ReadonlySet<string> = new Set(['command', 'executor', 'executor_config', 'schedule']);
 
-/** Their values may be secrets. */
+/** Show only the names in this field: the values may be secrets. */
 const SECRET = 'env';
 
-/** Servers show all parts of `retry`, though people set but one. */
+/** Servers return every `retry` option; show only those that differ from the default. */
 const USUAL_RETRY = retryPolicy.write(STANDARD_RETRY) as Readonly<Record<string, unknown>>;
 
 function shown(field: string, value: unknown): string {

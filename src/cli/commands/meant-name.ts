@@ -1,19 +1,19 @@
-/** What a text adds behind a name that nobody has: the one that was most likely meant. */
+/** "Did you mean" suggestions for not-found errors. */
 import { CodedError, noSuch } from '../../base/errors.ts';
 import { nearestName } from '../../base/nearest-name.ts';
 import type { Client } from '../../client/client.ts';
 
-/** Empty where no known name is near. */
+/** Returns '' if no known name is close. */
 export function meantText(name: string, known: readonly string[]): string {
   const nearest = nearestName(name, known);
   return nearest === undefined ? '' : `; did you mean '${nearest}'?`;
 }
 
-/** Among more jobs than that, only the first ones by name are compared. */
+/** Only this many jobs, in name order, are compared. */
 const JOBS_MAX = 1_000;
 const NAMES_TIMEOUT_MS = 3_000;
 
-/** For things that nobody has by this name: the command that shows which there are. */
+/** The command that lists each kind of resource. */
 const LISTS: Readonly<Record<string, string>> = {
   job: 'carillon job list',
   run: 'carillon run list',
@@ -24,7 +24,7 @@ const LISTS: Readonly<Record<string, string>> = {
 
 const NO_SUCH = new RegExp(`^${noSuch(`(${Object.keys(LISTS).join('|')})`, '(.+)')}$`);
 
-/** Where a failure says that there is no such thing, it gets the name that was meant, or the command that lists all. */
+/** Extends a not-found error with the closest job name or the command that lists all names. */
 export async function withMeantJob(failure: unknown, { client, where }: Asking): Promise<unknown> {
   const message = failure instanceof CodedError ? failure.message : '';
   const [, kind = '', name = ''] = NO_SUCH.exec(message) ?? [];
@@ -40,7 +40,7 @@ export async function withMeantJob(failure: unknown, { client, where }: Asking):
 
 interface Asking {
   readonly client: Client;
-  /** Belongs behind a command that is advised. */
+  /** The connection flags to append to a suggested command. */
   readonly where: string;
 }
 
@@ -50,7 +50,7 @@ async function jobNames(client: Client): Promise<readonly string[]> {
     const jobs = JSON.parse((await client.call(call)).text) as readonly { readonly name: string }[];
     return jobs.map((job) => job.name);
   } catch {
-    // The failure says enough without a name.
+    // The suggestion is optional.
     return [];
   }
 }

@@ -1,4 +1,4 @@
-/** `carillon message`: what was not delivered, and a test of the way. */
+/** `carillon message`: lists undelivered notifications and sends test notifications. */
 import type { Command } from 'commander';
 import type { Messages, Tested, WaitingMessage } from '../../api/rows/message-answers.ts';
 import { parseItems, parseReply } from '../../client/client.ts';

@@ -1,4 +1,4 @@
-/** Nominal times that did not run: `job missed` lists them, and `job backfill --missing` runs them. */
+/** Queries scheduled times that did not run, for `job missed` and `job backfill --missing`. */
 import type { Command } from 'commander';
 import type { MissedLine } from '../../api/rows/job-answers.ts';
 import { parseItems } from '../../client/client.ts';
@@ -13,7 +13,7 @@ export interface MissedFlags {
   readonly skipped?: boolean;
 }
 
-/** Whose times, and from when to when: as flags have it, for the server reads it on the clock of the job or of the cluster. */
+/** `from` and `to` are passed as typed, because the server resolves them in the job's or the cluster's time zone. */
 export interface MissedWish extends MissedFlags {
   readonly name?: string | undefined;
   readonly from: string;
@@ -30,10 +30,10 @@ export function addMissedOptions(command: Command): Command {
     );
 }
 
-/** Jobs of one answer. NATS refuses one that is too large: then the pages get smaller. */
+/** Initial page size; halved whenever a response is too large for NATS. */
 const JOBS_PER_CALL = 500;
 
-/** A line for each job that has such times, or others that the flags leave out. */
+/** Returns one summary per job that has missed times, including times that the flags exclude. */
 export async function missedLines(
   { ask }: Pick<Session, 'ask'>,
   { name, label, from, to, ...flags }: MissedWish,
@@ -71,7 +71,7 @@ function alsoOf({ paused, restored, skipped }: MissedFlags): string | undefined 
   return kinds.length === 0 ? undefined : [...new Set(kinds)].join();
 }
 
-/** What the flags leave out, with the flag that adds it. '': nothing. */
+/** Describes the excluded times and the flags that would include them. Returns '' if there are none. */
 export function othersText(lines: readonly MissedLine[]): string {
   const sum = (kind: keyof MissedLine['others']) => lines.reduce((total, { others }) => total + others[kind], 0);
   const texts = [

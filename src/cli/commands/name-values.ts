@@ -1,17 +1,16 @@
-/** What flags such as `--label team=web` say. */
+/** Parses `name=value` flags such as `--label team=web`. */
 import { CodedError } from '../../base/errors.ts';
 import { isJson } from '../../base/text.ts';
 import type { Json } from '../../jobs/job.ts';
 import type { ExecutorConfig } from '../../jobs/options/option-reader.ts';
 import { withInput } from '../../jobs/written-input.ts';
 
-/** The jobs with labels such as `team=web`. */
+/** Builds the query that selects jobs by labels such as `team=web`. */
 export function metadataQuery(labels: string | readonly string[] = []): Readonly<Record<string, string>> {
   const wanted = Object.entries(pairs('--label', [labels].flat()));
   return Object.fromEntries(wanted.map(([name, value]) => [`metadata[${name}]`, String(value)]));
 }
 
-/** Of texts such as `name=value`. */
 export function pairs(flag: string, texts: readonly string[]): Readonly<Record<string, Json>> {
   return Object.fromEntries(
     texts.flatMap((text) => {

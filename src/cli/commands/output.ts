@@ -1,4 +1,4 @@
-/** What people read: tables, times, and lines with the node in front. */
+/** Formatting for terminal output: tables, times, durations and job output. */
 import { stripVTControlCharacters } from 'node:util';
 import { shorten } from '../../api/json-text.ts';
 import type { FieldChange } from '../../api/rows/audit-answers.ts';
@@ -8,7 +8,7 @@ import { writeInstant, writeInstantIn } from '../../jobs/instant.ts';
 import { readStaleness } from '../../jobs/staleness.ts';
 import { type Session, textOf } from './client-command.ts';
 
-/** Columns aligned, header first; a text without rows says so. */
+/** Formats aligned columns under a header, or prints `empty` if there are no rows. */
 export function table(header: readonly string[], rows: readonly (readonly string[])[], empty: string): string {
   if (rows.length === 0) return `${empty}\n`;
   const lines = [header, ...rows].map((row) => row.map(oneLine));
@@ -22,7 +22,7 @@ export function table(header: readonly string[], rows: readonly (readonly string
   return `${padded.join('\n')}\n`;
 }
 
-/** `in 1m 30s (2026-11-25T12:02:00Z)`; `-` for never. `zone`: as in `shownTime`. */
+/** Formats a time as `in 1m 30s (2026-11-25T12:02:00Z)`, or `-` for never. For `zone`, see `formatTime`. */
 export function when(instant: unknown, nowMs: number, zone?: unknown): string {
   if (typeof instant !== 'string' || instant.startsWith('0001-')) return '-';
   const ms = Date.parse(instant);
@@ -33,7 +33,7 @@ export function when(instant: unknown, nowMs: number, zone?: unknown): string {
   return `${relative} (${time})`;
 }
 
-/** The two greatest units. */
+/** Shows the two largest units. */
 export function duration(ms: number): string {
   if (ms < 1_000) return `${Math.round(ms)}ms`;
   if (ms < 10_000) return `${(Math.floor(ms / 100) / 10).toString()}s`;
@@ -52,7 +52,7 @@ export function duration(ms: number): string {
     .join(' ');
 }
 
-/** Each line with its node in front, as soon as there is more than one. */
+/** Prefixes each line with its node name if there are several nodes. */
 export function outputText(parts: readonly { readonly node: string; readonly output: string }[]): string {
   if (parts.length === 1) return withNewline(parts[0]?.output ?? '');
   const width = Math.max(0, ...parts.map((part) => widthOf(part.node)));
@@ -69,7 +69,7 @@ function withNewline(text: string): string {
   return text === '' || text.endsWith('\n') ? text : `${text}\n`;
 }
 
-/** Texts of clients must not move the cursor of a terminal. */
+/** Strips control characters, so that user-supplied text cannot manipulate the terminal. */
 export function oneLine(text: string): string {
   return stripVTControlCharacters(text).replace(/\p{Cc}/gu, ' ');
 }
@@ -79,8 +79,8 @@ function widthOf(text: string): number {
 }
 
 /**
- * RFC 3339 with an offset and without a blank: one word that any command takes. What is about one job is on the clock
- * of its schedule. `zone` undefined: that of the terminal.
+ * Formats a time as RFC 3339 with an offset, which every command accepts as one argument. Pass the job's zone for
+ * output about one job; the default is the local zone.
  */
 export function shownTime(instantMs: number, zone?: string): string {
   const offsetMs = zone === undefined ? -60_000 * new Date(instantMs).getTimezoneOffset() : offsetIn(zone, instantMs);
@@ -96,19 +96,19 @@ export function staleCaveat({ header }: ClientReply, zone?: string): string {
   return `this server does not know what happened ${period}: runs may have failed or been missed\n`;
 }
 
-/** The zone of a job for `shownTime`. Undefined where no server tells it: the times are right all the same. */
+/** Fetches a job's time zone for `formatTime`. Returns undefined on failure; times are then shown in the local zone. */
 export async function zoneOfJob({ ask }: Pick<Session, 'ask'>, name: string): Promise<string | undefined> {
   const reply = await ask({ operation: 'get', name }).catch(() => undefined);
   return reply && (parseReply(reply)['zone'] as string | undefined);
 }
 
-/** A time that is past, as a flag has it. Servers read a number as ms since 1970, and `--since 24` lacks its unit. */
+/** Validates a time flag. The server would read `--since 24` as milliseconds since 1970. */
 export function pastTime(flag: string, text: string): string {
   mustHaveUnit(flag, text);
   return text;
 }
 
-/** Throws for a small number alone: it means seconds to some, and hours to others. */
+/** Rejects a small number without a unit, which is ambiguous. */
 export function mustHaveUnit(flag: string, text: string): void {
   if (!/^[1-9][0-9]{0,4}$/.test(text)) return;
   throw new CodedError('invalid', `${flag} ${text}: has no unit; write ${text}s, ${text}m or ${text}h`);
@@ -121,14 +121,16 @@ function offsetIn(zone: string, instantMs: number): number {
   return (sign === '-' ? -60_000 : 60_000) * (60 * Number(hours) + Number(minutes));
 }
 
-/** Slow to make, and a command shows times of one job. Undefined where the Node of the terminal does not know the zone. */
+/**
+ * Caches the last formatter, because creating one is slow. Returns undefined if this Node.js does not know the zone.
+ */
 function clockOf(zone: string): Intl.DateTimeFormat | undefined {
   if (last?.zone === zone) return last.clock;
   let clock: Intl.DateTimeFormat | undefined;
   try {
     clock = new Intl.DateTimeFormat('en-US', { timeZone: zone, timeZoneName: 'longOffset' });
   } catch {
-    // Its times are shown in UTC.
+    // Fall back to UTC.
   }
   last = { zone, clock };
   return clock;
@@ -138,14 +140,14 @@ let last: { readonly zone: string; readonly clock: Intl.DateTimeFormat | undefin
 
 const VALUE_MAX = 60;
 
-/** What differs, on one line: `schedule: @hourly -> @daily, retries: 3`. */
+/** Formats changes on one line: `schedule: @hourly -> @daily, retries: 3`. */
 export function changesText(changes: readonly FieldChange[] = []): string {
   return changes.map(changeText).join(', ');
 }
 
 function changeText({ field, before, after, secret }: FieldChange): string {
   if (secret === true) return `${field} (not shown)`;
-  // The values are no longer kept.
+  // The values are no longer retained.
   if (before === null && after === null) return field;
   if (before === null) return `${field}: ${shown(after)}`;
   return `${field}: ${shown(before)} -> ${after === null ? 'nothing' : shown(after)}`;

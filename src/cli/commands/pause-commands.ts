@@ -1,4 +1,4 @@
-/** `carillon job pause` and `carillon job resume`: one job, those with a label, or all. */
+/** `carillon job pause` and `job resume`, by name, by label or for all jobs. */
 import type { Command } from 'commander';
 import { CodedError } from '../../base/errors.ts';
 import { parseItems, parseReply } from '../../client/client.ts';
@@ -41,7 +41,7 @@ export function addPauseCommands(job: Command): void {
     asks<PauseFlags>(
       command,
       ({ reason, until, label, all }, name) => {
-        // Of all jobs, those with the label.
+        // --label may be combined with --all, and narrows it.
         if ([name, label ?? all].filter((one) => one !== undefined).length !== 1)
           throw new CodedError('invalid', 'say which jobs are meant: give names, --label or --all');
         return {
@@ -72,27 +72,27 @@ export function addPauseCommands(job: Command): void {
   }
 }
 
-/** A slip of the pen in a label would hold nothing back. */
+/** Warns if no job has the label, which may be a typo. */
 async function nobodyText(ask: Session['ask'], label: string | undefined): Promise<string> {
   if (label === undefined) return '';
   const jobs = parseItems(await ask({ operation: 'list', query: { ...metadataQuery(label), _end: '1' } }));
   return jobs.length > 0 ? '' : `no job has ${label} now\n`;
 }
 
-/** What holds it back may be shared with others. */
+/** The job's pause may be a shared one. */
 function jobText(name: string, { paused, zone }: Document): string {
   const { label } = (paused ?? {}) as Document;
   return `job ${name}${label === undefined ? '' : ':'} ${pauseText(paused, zone)}`;
 }
 
-/** A job that is resumed by itself stays paused with the others that share its pause. */
+/** Resuming a job by name does not lift a shared pause. */
 function resumeAdvice(paused: unknown, where: string): string {
   if (!isPaused(paused, Date.now())) return '';
   const { label } = paused as Document;
   return `; to resume them: carillon job resume ${label === null ? '--all' : `--label ${textOf(label)}`}${where}`;
 }
 
-/** Jobs that were paused by their names are so still. `isAny`: others are paused, too. */
+/** Lists jobs that are still paused individually. `isAny` is true if shared pauses remain too. */
 async function stillPausedText(session: Session, isAny: boolean): Promise<string> {
   const jobs = parseItems(await askList(session, { operation: 'list' }, {}));
   const isByName = ({ paused }: Document) =>
@@ -106,7 +106,7 @@ function sharedText(pauses: readonly Document[]): string {
   return pauses.map((pause) => `${pauseText(pause)}\n`).join('');
 }
 
-/** Runs that are older than the pause: those that wait are held, between two attempts too; the others go on. */
+/** Summarizes the active runs: pending runs and retries wait for the pause to end, running ones continue. */
 async function openRunsText(session: Session, name: string | undefined, label: string | undefined): Promise<string> {
   const query = {
     state: 'pending,running',
@@ -116,7 +116,7 @@ async function openRunsText(session: Session, name: string | undefined, label: s
   };
   const found = await askPages(session, { operation: 'run-list', query }, RUNS_MAX).catch((error: unknown) => {
     if (!(error instanceof CodedError)) throw error;
-    // The pause holds all the same.
+    // The pause itself has succeeded.
     session.note(`the open runs could not be counted: ${error.message}`);
   });
   const items = found?.items ?? [];

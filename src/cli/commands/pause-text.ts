@@ -1,10 +1,10 @@
-/** How a pause reads. */
+/** Formats pauses. */
 import { parentsIn } from '../../jobs/parents-first.ts';
 import { textOf } from './client-command.ts';
 import type { Document } from './job-file.ts';
 import { shownTime, when } from './output.ts';
 
-/** `paused` of a job, or a pause that several share. `zone`: that of the one job. */
+/** Describes a job's `paused` field or a shared pause. `zone` is the job's time zone. */
 export function pauseText(paused: unknown, zone?: unknown): string {
   const nowMs = Date.now();
   const { label, reason, until = null } = (paused ?? {}) as Document;
@@ -19,14 +19,14 @@ export function pauseText(paused: unknown, zone?: unknown): string {
   return `${whose}${end}${reason === '' ? '' : `: ${textOf(reason)}`}`;
 }
 
-/** For a table: whose pause it is, when it ends, and why. */
+/** The short form for tables: scope, end and reason. */
 export function shortPauseText({ label, until, reason }: Document, zone: unknown): string {
   const whose = label === undefined ? '' : ` (${label === null ? 'all jobs' : textOf(label)})`;
   const end = typeof until === 'string' ? ` until ${shownTime(Date.parse(until), zone as string | undefined)}` : '';
   return `paused${whose}${end}${textOf(reason) === '-' ? '' : `: ${textOf(reason)}`}`;
 }
 
-/** Belongs behind what was done to a job: why it does not fire though it has a next time or a parent. */
+/** Returns a suffix explaining that a job which would otherwise fire is paused, or ''. */
 export function heldText(job: Document): string {
   const { disabled, next, paused, zone } = job;
   const isFired = disabled !== true && (when(next, 0) !== '-' || parentsIn(job).length > 0);

@@ -1,4 +1,4 @@
-/** `carillon plan` and `carillon apply`: jobs as files in a directory, such as one in git. */
+/** `carillon plan` and `carillon apply`: manage jobs declaratively from a directory of files. */
 import { writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline/promises';
 import { Command } from 'commander';
@@ -69,7 +69,7 @@ export function applyCommand(): Command {
   return apply;
 }
 
-/** One that reads job files. */
+/** Creates a command with the flags for reading job files. */
 export function filesCommand(name: string, description: string): Command {
   return new Command(name)
     .description(description)
@@ -80,16 +80,16 @@ export function filesCommand(name: string, description: string): Command {
     .option('--label <name=value>', 'for --prune: only jobs with this metadata (repeatable)', collect);
 }
 
-/** The plan says all: what to store, and what to remove. */
+/** A saved plan is complete, so the flags that select files are rejected. */
 function savedPlan(path: string, { file, prune, label }: PlanFlags, others: readonly string[]): JobPlan {
   if ([file, prune, label].every((flag) => flag === undefined) && others.length === 0) return readPlan(path);
   throw new CodedError('invalid', '--plan says which jobs to store and remove: leave out -f, --prune and --label');
 }
 
-/** Line 9 comes before line 10. */
+/** Sorts line 9 before line 10. */
 const byPlace = new Intl.Collator('en', { numeric: true });
 
-/** Undefined: something is wrong, and was told. */
+/** Returns undefined if there were errors, after printing them. */
 export async function planFiles(
   session: Session,
   flags: PlanFlags,
@@ -162,7 +162,7 @@ function tellOf({ warn, note, where }: Session, { puts, kept }: JobPlan, labels:
     );
 }
 
-/** Throws unless somebody says yes. */
+/** Throws unless the user confirms. */
 async function askToRemove(count: number): Promise<void> {
   const jobs = count === 1 ? '1 job' : `${count} jobs`;
   if (!process.stdin.isTTY || !process.stderr.isTTY)
@@ -174,10 +174,10 @@ async function askToRemove(count: number): Promise<void> {
 }
 
 const FORMAT = 1;
-/** The jobs may hold passwords. */
+/** Jobs may contain passwords. */
 const OWNER_ONLY = 0o600;
 
-/** `plan --out FILE`: a plan that waits for `apply --plan FILE`, with the versions of the jobs that it saw. */
+/** Saves a plan for `apply --plan`, including the job versions it was based on. */
 function writePlan(path: string, { puts, removals, ...plan }: JobPlan): void {
   const saved = {
     carillon_plan: FORMAT,

@@ -1,4 +1,4 @@
-/** A plan as people read it, and as programs do. */
+/** Formats a plan as text or JSON. */
 import type { PlannedJob } from '../../api/rows/plan-answers.ts';
 import { textOf } from './client-command.ts';
 import type { Document } from './job-file.ts';
@@ -25,7 +25,7 @@ export function planText(plan: JobPlan): string {
   return `${parts.join('\n')}\n${sums.join(', ')}\n`;
 }
 
-/** Unchanged jobs are counted alone. */
+/** Unchanged jobs are counted but not listed. */
 export function planJson({ puts, removals, unchanged }: JobPlan): string {
   const jobs = puts.map(({ found: { file }, planned: { modified_index: _version, parents: _parents, ...job } }) => ({
     ...job,
@@ -58,7 +58,7 @@ function removalText({ name, next, zone }: Document): string {
   return `- ${textOf(name)}\n${aligned([['next', `${shown} -> never`]])}`;
 }
 
-/** Jobs without a next time have the zero of Go. */
+/** A job without a next time has Go's zero time, as in Dkron. */
 function timesOf(next: unknown): readonly string[] {
   return typeof next === 'string' && !next.startsWith('0001-') ? [next] : [];
 }
@@ -84,7 +84,7 @@ function linesOf(value: unknown): readonly string[] {
   return value === null ? [] : textOf(value).replace(/\n$/, '').split('\n');
 }
 
-/** What stands between the lines that both begin and end with. */
+/** A minimal diff: the lines between the common prefix and the common suffix. */
 function changedLines(before: readonly string[], after: readonly string[]): readonly string[] {
   const most = Math.min(before.length, after.length);
   let start = 0;

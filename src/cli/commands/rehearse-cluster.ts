@@ -1,4 +1,4 @@
-/** What a rehearsal needs to know of the cluster: it only reads. */
+/** Reads the cluster's jobs, nodes and run history as input for a rehearsal. */
 import { readCheckedJob } from '../../api/job-document.ts';
 import type { CalendarAnswer } from '../../api/rows/calendar-answers.ts';
 import type { Limit, Member } from '../../api/rows/cluster-answers.ts';
@@ -17,7 +17,6 @@ import type { JobPlan } from './job-plan.ts';
 
 export type Cluster = Pick<Script, 'zones' | 'settings' | 'limits' | 'calendars'> & {
   readonly members: readonly Member[];
-  /** As they are stored. */
   readonly jobs: readonly Document[];
 };
 
@@ -50,7 +49,7 @@ function readLimit({ name, units, rate: written = '' }: Limit): Cluster['limits'
   return { name, units, ...(rate === undefined ? {} : { rate }) };
 }
 
-/** With what a plan would change. */
+/** Returns the cluster's jobs with the plan, if any, applied. */
 export function jobsOf({ jobs, zones, settings }: Cluster, nowMs: number, plan?: JobPlan): readonly ScriptedJob[] {
   const documents = new Map(jobs.map((job) => [job['name'], job]));
   for (const { name } of plan?.removals ?? []) documents.delete(name);
@@ -77,18 +76,18 @@ function timeIn(value: unknown): number | null {
   return typeof value === 'string' ? Date.parse(value) : null;
 }
 
-/** More runs tell little more of how long a job takes. */
+/** More runs would barely improve the duration estimates. */
 const HISTORY_MAX = 50_000;
-/** Of a job of which no run has succeeded. */
+/** Assumed duration for a job without successful runs. */
 export const UNKNOWN_MS = 60_000;
 
 export interface History {
   readonly tookMs: Script['tookMs'];
-  /** Whether any run tells how long the job takes. */
+  /** Whether the history has a duration for the job. */
   knows(job: Job): boolean;
 }
 
-/** A run takes as long as the one that the job really had for that time, else as long as most. */
+/** A simulated run takes as long as the real run for the same time, or else the job's median. */
 export async function readHistory(session: Session, fromMs: number): Promise<History> {
   const query = { since: new Date(fromMs).toISOString(), state: 'succeeded' };
   const { items, next } = await askPages(session, { operation: 'run-list', query }, HISTORY_MAX);
@@ -120,7 +119,7 @@ function median(values: readonly number[]): number {
   return values.toSorted((left, right) => left - right)[Math.floor(values.length / 2)] ?? 0;
 }
 
-/** Nodes that take work now, and those that are to be taken away, which may be gone since. */
+/** Returns the live nodes, plus those that `without` removes at a given time (even if they are down now). */
 export function nodesOf(members: readonly Member[], without: ReadonlyMap<string, number | undefined>): Script['nodes'] {
   return members.flatMap((member) => {
     const {

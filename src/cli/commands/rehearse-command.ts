@@ -1,4 +1,4 @@
-/** `carillon rehearse`: how a stretch of time would go with other jobs, or without a node. Nothing is changed. */
+/** `carillon rehearse`: simulates a past period with changed jobs or without a node. It changes nothing. */
 import type { Command } from 'commander';
 import { past } from '../../api/query-kinds.ts';
 import { CodedError } from '../../base/errors.ts';
@@ -30,7 +30,7 @@ interface RehearseFlags extends PlanFlags {
 }
 
 const LAST = '7d';
-/** Each takes some processor time. */
+/** Bounds the CPU time of a rehearsal. */
 const RUNS_MAX = 200_000;
 
 export function rehearseCommand(): Command {
@@ -113,7 +113,7 @@ function noteUnknown({ note }: Session, history: History, jobs: Script['jobs']):
   note(`no run has succeeded lately, so each is taken to last ${duration(UNKNOWN_MS)}: ${namesText(names)}`);
 }
 
-/** Names the jobs without times of their own that a scheduled job waits for, directly or through others. */
+/** Warns about unscheduled jobs that a scheduled job depends on, directly or indirectly. */
 function noteLeftOut({ note }: Session, jobs: Script['jobs']): void {
   const awaited = new Set<string>();
   const names: string[] = [];

@@ -1,4 +1,4 @@
-/** A rehearsal as people read it, and as programs do. */
+/** Formats a rehearsal's results as text or JSON. */
 import { counted } from '../../base/counted.ts';
 import { compare, type Difference, FINDING_KINDS, type Finding } from '../rehearse/findings.ts';
 import type { Rehearsed } from '../rehearse/rehearsal.ts';
@@ -7,9 +7,9 @@ import { duration, shownTime } from './output.ts';
 export interface Rehearsals {
   readonly fromMs: number;
   readonly untilMs: number;
-  /** As the cluster is. */
+  /** With the current configuration. */
   readonly before: Rehearsed;
-  /** With the change. */
+  /** With the proposed change. */
   readonly after?: Rehearsed;
 }
 
@@ -35,7 +35,7 @@ export function rehearsedText({ fromMs, untilMs, before, after }: Rehearsals): s
   return `${[head, ...(lines.length === 0 ? [NOTHING_WORSE] : lines), ...rest].join('\n')}\n`;
 }
 
-/** The number of runs may differ all the same. */
+/** The number of runs may still differ. */
 const NOTHING_WORSE = 'the change makes no run late, overlapping, skipped or missed';
 
 function countText({ kind, count }: Pick<Finding, 'kind' | 'count'>): string {

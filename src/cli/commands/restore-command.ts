@@ -1,4 +1,4 @@
-/** `carillon restore`: a backup into a new cluster, or its jobs into any. */
+/** `carillon restore`: restores a full backup into a new cluster, or only its jobs into any cluster. */
 import { Command } from 'commander';
 import { type Backup, type BackupRow, openBackup } from '../../backup/backup-file.ts';
 import { counted } from '../../base/counted.ts';
@@ -14,13 +14,13 @@ interface RestoreFlags extends ClientFlags {
   readonly replace?: boolean;
 }
 
-/** An entry of the log holds twice as much. */
+/** Half the maximum size of a log entry. */
 const STEP_BYTES = 256 * 1024;
 const STEP_ROWS = 500;
 const TOLD_EVERY_MS = 5_000;
-/** Until the runs are ended that were open in the backup. */
+/** Poll interval while the cluster finalizes runs that were active in the backup. */
 const ENDING_POLL_MS = 100;
-/** A cluster that was formed a moment ago does not know yet what its servers can do. */
+/** How long to retry while a newly formed cluster is still determining its feature level. */
 const FORMING_MS = 15_000;
 
 export function restoreCommand(): Command {
@@ -85,7 +85,7 @@ async function restoreAll(session: Session, { head, end, rows }: Backup): Promis
   await tellClosedSecrets(session);
 }
 
-/** The key is no part of a backup. */
+/** Warns about secrets that cannot be decrypted: backups do not include the cluster key. */
 async function tellClosedSecrets({ ask, warn, where }: Session): Promise<void> {
   const secrets = parseItems(await ask({ operation: 'secrets' }));
   const closed = secrets.filter((secret) => secret['is_old_key'] === true).map(({ name }) => String(name));
@@ -114,7 +114,7 @@ async function whenFormed<Value>(ask: () => Promise<Value>): Promise<Value> {
 
 type Step = [key: string, row: unknown][];
 
-/** Rows as one call takes them. */
+/** Splits rows into batches that fit in one request, and tallies them in `counts`. */
 async function* stepsOf(
   batches: AsyncIterable<readonly BackupRow[]>,
   counts: Record<'jobs' | 'runs' | 'open', number>,

@@ -1,4 +1,4 @@
-/** `carillon restore --jobs-only`: what another cluster can take over while it runs its own jobs. */
+/** `carillon restore --jobs-only`: copies jobs with their calendars, limits and pauses into a running cluster. */
 import { isDeepStrictEqual } from 'node:util';
 import { writeJob } from '../../api/job-json.ts';
 import { writeJson } from '../../api/json-text.ts';
@@ -17,7 +17,7 @@ import { given, type Session } from './client-command.ts';
 import type { Document } from './job-file.ts';
 import { putJobs } from './job-put.ts';
 
-/** Calendars, and whatever `jobView` looks at beside fires, which stay behind. */
+/** Calendars, and the rows that `jobView` reads, except for fires, which are not restored. */
 const NEEDED = /^(?:job|status|name|calendar)\/|^meta$/;
 
 export async function restoreJobs(session: Session, backup: Backup, isReplacing: boolean): Promise<number> {
@@ -64,7 +64,7 @@ async function readRows({ rows }: Backup): Promise<ReadonlyMap<string, StateRow>
   return found;
 }
 
-/** As `carillon job get` shows it, with its pause. */
+/** Returns the job as `carillon job get` shows it, including its pause. */
 function documentOf(source: RowSource, row: JobRow): Document {
   return JSON.parse(writeJson(writeJob(jobView(source, row), Date.now()))) as Document;
 }
@@ -79,7 +79,7 @@ async function restoreLimits(
   const known = new Map(parseItems(await ask({ operation: 'limits' })).map((limit) => [limit['name'], limit['rate']]));
   for (const { name, units, rate } of limits) {
     const isKept = known.has(name) && !isReplacing;
-    // What a change does not name stays, and clusters of an earlier build know no rates.
+    // Clear an existing rate explicitly, but only if there is one: older clusters do not support rates.
     const none = known.get(name) === undefined ? undefined : 'none';
     if (!isKept)
       await ask({
@@ -91,7 +91,7 @@ async function restoreLimits(
   }
 }
 
-/** A job is refused if it names a calendar that is not here. */
+/** Must run before jobs are saved: a job that refers to a missing calendar is rejected. */
 async function restoreCalendars(
   { ask, print, isJson }: Session,
   calendars: readonly RecordRow<'calendar'>[],

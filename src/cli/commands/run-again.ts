@@ -1,4 +1,4 @@
-/** `carillon run again`: repeats failed runs together. */
+/** `carillon run again`: retries failed runs in bulk. */
 import type { Command } from 'commander';
 import { askPages } from '../../client/pages.ts';
 import { acts, collect, noteMore, wholeNumber } from './client-command.ts';

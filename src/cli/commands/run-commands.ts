@@ -1,4 +1,4 @@
-/** `carillon run …`: what an operator does with single runs. */
+/** The `carillon run` command group. */
 import type { Command } from 'commander';
 import { type Adders, commandGroup } from './command-group.ts';
 

@@ -1,4 +1,4 @@
-/** `carillon run failures`: what went wrong since yesterday, a line for each job. */
+/** `carillon run failures`: summarizes recent failures, one line per job. */
 import type { Command } from 'commander';
 import { shorten } from '../../api/json-text.ts';
 import type { Taken } from '../../api/rows/answers.ts';
@@ -14,7 +14,7 @@ interface FailuresFlags extends ClientFlags {
   readonly limit: string;
 }
 
-/** With --json the line is longer. */
+/** --json has a longer excerpt. */
 const LINE_MAX = 100;
 
 export function addRunFailures(run: Command): void {
@@ -61,14 +61,14 @@ function failuresTable(items: readonly Document[], nowMs: number): string {
   );
 }
 
-/** `still`, with who mends it, so that nobody else begins to. */
+/** Says whether the job still fails, and who has acknowledged the failure. */
 function failsText({ is_lasting: isLasting, disabled, taken }: Document, nowMs: number): string {
   if (isLasting !== true) return disabled === true ? 'disabled' : 'no more';
   const { by = 'somebody', until } = (taken ?? {}) as Partial<Taken>;
   return until === undefined ? 'still' : `still; ${by} is on it for ${duration(Date.parse(until) - nowMs)} more`;
 }
 
-/** `3 runs failed, 1 missed`. Older runs may no longer be kept. */
+/** For example `3 runs failed, 1 missed`. The count is a lower bound if older runs were evicted. */
 function countsOf({ failed, missed, counted_from: from }: Document): string {
   const counts = [
     ...(failed === 0

@@ -1,4 +1,4 @@
-/** `carillon run list`: what runs, and what ran, of all jobs. */
+/** `carillon run list`: active and finished runs across all jobs. */
 import type { Command } from 'commander';
 import { parseItems } from '../../client/client.ts';
 import { askPages } from '../../client/pages.ts';
@@ -64,7 +64,7 @@ export function addRunList(run: Command): void {
   });
 }
 
-/** Empty where a node has the name, or no server says which ones there are. */
+/** Returns '' if the node exists or the lookup fails. */
 async function unknownNodeText(ask: Session['ask'], node: string): Promise<string> {
   const reply = await ask({ operation: 'members' }).catch(() => undefined);
   if (reply === undefined) return '';

@@ -1,4 +1,4 @@
-/** `carillon job run-many`: a run for each line of a file, and the wait for all of them. */
+/** `carillon job run-many`: enqueues one run per input line, and optionally waits for the batch. */
 import type { Command } from 'commander';
 import { parseReply } from '../../client/client.ts';
 import { acts, type ClientFlags, readText, type Session } from './client-command.ts';

@@ -1,4 +1,4 @@
-/** `carillon run show`: one run, its attempts, how far they are and what they have come to. */
+/** `carillon run show`: one run with its attempts, progress and result. */
 import type { Command } from 'commander';
 import type { Execution, WholeRun } from '../../api/rows/run-answers.ts';
 import { parseExactly } from '../../base/json-parts.ts';

@@ -1,4 +1,4 @@
-/** `carillon run stop` for single runs, and `carillon job stop` for all runs of a job. */
+/** `carillon run stop` cancels individual runs; `carillon job stop` cancels all runs of a job. */
 import type { Command } from 'commander';
 import { counted } from '../../base/counted.ts';
 import { CodedError } from '../../base/errors.ts';
@@ -8,7 +8,7 @@ import { acts, type ClientFlags, forEach, given, type Session, textOf } from './
 import type { Document } from './job-file.ts';
 import { STOP_WAIT } from './run-wait.ts';
 
-/** Calls that wait for the end of their runs at the same time. */
+/** Maximum number of concurrent stop requests. */
 const STOPS_MAX = 1_000;
 
 interface StopFlags extends ClientFlags {
@@ -76,14 +76,14 @@ export function addJobStop(job: Command): void {
 async function delayedRuns(session: Session, job: string, limit: number): Promise<readonly Document[]> {
   const query = { job, state: 'delayed', consistent: 'true' };
   const { items } = await askPages(session, { operation: 'run-list', query }, limit).catch((error: unknown) => {
-    // Servers of earlier versions have no delayed runs, and do not know the word.
+    // Older servers reject the `delayed` state; they have no delayed runs.
     if (error instanceof CodedError && error.code === 'invalid') return { items: [] };
     throw error;
   });
   return items;
 }
 
-/** All are asked at once, since each may take its whole grace to end. */
+/** Sends all requests concurrently, because each run may take its full grace period to exit. */
 function stopRuns(session: Session, ids: readonly string[]): Promise<number> {
   const stopping = ids.map((id) => session.ask({ operation: 'run-stop', id, query: { timeout: STOP_WAIT } }));
   for (const one of stopping) one.catch(() => undefined);
@@ -93,7 +93,7 @@ function stopRuns(session: Session, ids: readonly string[]): Promise<number> {
   });
 }
 
-/** A run that ended before it was stopped is as it was. */
+/** A run that had already finished keeps its state. */
 function stateText(reply: ClientReply): string {
   const run = parseReply(reply)['run'] as { readonly id: string; readonly state: string };
   return reply.status === 202 ? `run ${run.id} is being stopped\n` : `run ${run.id}: ${run.state}\n`;

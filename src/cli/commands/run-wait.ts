@@ -1,4 +1,4 @@
-/** Commands that wait for a run: through interruptions of the server and of the user, until its end, whose exit code is theirs. */
+/** `carillon run wait`, and helpers for waiting on a run across server restarts and for handling Ctrl-C. */
 import type { Command } from 'commander';
 import { CodedError } from '../../base/errors.ts';
 import { parseExactly } from '../../base/json-parts.ts';
@@ -13,7 +13,7 @@ import { type RunAnswer, showEndedRun } from './ended-run.ts';
 import { mustHaveUnit } from './output.ts';
 import { waitText } from './waiting-note.ts';
 
-/** Longer than most jobs take to end; what takes longer is being stopped all the same. */
+/** How long to wait for a stopped run to exit. Slower runs are still stopped. */
 export const STOP_WAIT = '25s';
 
 export function addRunWait(run: Command): void {
@@ -26,7 +26,7 @@ export function addRunWait(run: Command): void {
   type Flags = ClientFlags & { readonly timeout: string; readonly batch?: boolean };
   acts<Flags>(wait, async (session, { timeout, batch = false }, id) => {
     readTimeout(timeout);
-    // Answered at once. A question that waits could not tell a wrong address from a server that restarts meanwhile.
+    // Check the address with a quick request first: a blocking one cannot tell a wrong address from a server restart.
     await session.ask({ operation: batch ? 'batch' : 'run-get', id });
     if (batch) return waitForBatch(session, id, timeout);
     const advice = `run ${id} goes on, unless it has ended; to wait for it: carillon run wait ${id}`;
@@ -34,7 +34,7 @@ export function addRunWait(run: Command): void {
   });
 }
 
-/** Gives the exit code. The server has answered before. */
+/** Returns the exit code. The server must already have responded once. */
 export async function waitForBatch(session: Session, id: string, timeout?: string): Promise<number> {
   const advice = `the runs of batch ${id} go on, unless they have ended; to wait for them: carillon run wait --batch ${id}`;
   const { ask } = throughRestarts(session, advice);
@@ -53,7 +53,7 @@ export async function waitForBatch(session: Session, id: string, timeout?: strin
   throw new CodedError('deadline', `batch ${id} has not ended within ${timeout}: its runs go on`);
 }
 
-/** For a server that has answered before. `advice` stands below the failure at which patience ends. */
+/** Retries requests across restarts of a server that has already responded. `advice` is appended to the final error. */
 function throughRestarts(session: Session, advice: string): Session {
   session.patience.heard();
   const { ask } = withPatience(session);
@@ -71,7 +71,7 @@ export async function waitForRun(session: Session, id: string, timeout: string):
   return exitCodeOfRun(run.state, run.executions ?? []);
 }
 
-/** Throws where it has not ended in time. */
+/** Throws if the run has not finished within the timeout. */
 export async function endOfRun(
   session: Session,
   id: string,
@@ -87,7 +87,7 @@ export async function endOfRun(
   throw new CodedError('deadline', `run ${id} ${now}`);
 }
 
-/** The value of `--timeout`, in ms. */
+/** Parses `--timeout` into milliseconds. */
 export function readTimeout(text: string): number {
   const timeoutMs = parseDuration(text) ?? 0;
   if (timeoutMs > 0) return timeoutMs;
@@ -96,8 +96,8 @@ export function readTimeout(text: string): number {
 }
 
 /**
- * For commands whose run ends with them: Ctrl-C stops it, and so does TERM, as `timeout` and CI servers send it. Either waits for its
- * end unless it comes again. `run`: its id, or how to ask for it then.
+ * Stops the run on Ctrl-C or SIGTERM (as sent by `timeout` and CI systems) and waits for it to exit, unless the signal
+ * is repeated. `run` is the run's ID or a function that fetches it.
  */
 export function stopOnInterrupt(session: Session, run: string | (() => Promise<string>)): void {
   const stop = async (): Promise<void> => {
@@ -116,7 +116,10 @@ export function stopOnInterrupt(session: Session, run: string | (() => Promise<s
     });
 }
 
-/** The same session, whose questions are asked again once the first one had its answer: until then the address may be wrong. */
+/**
+ * Returns a session that retries requests once the server has responded at least once. Before that, the address may
+ * simply be wrong.
+ */
 export function withPatience(session: Session): Session {
   return { ...session, ask: patient(session.ask, session.patience) };
 }

@@ -1,4 +1,4 @@
-/** `carillon schedule preview`: what a schedule means, before it is stored or of a stored job. */
+/** `carillon schedule preview`: explains a schedule, or a stored job's schedule, and lists its next times. */
 import { type Command, Option } from 'commander';
 import { CodedError } from '../../base/errors.ts';
 import { parseReply } from '../../client/client.ts';
@@ -35,7 +35,7 @@ export function scheduleCommands(): Command {
         throw new CodedError('invalid', `one schedule at a time; one with blanks needs quotes: ${example}`);
       }
       const query = { timezone, from, count };
-      // No schedule is made of the letters of a name alone.
+      // A valid job name is never a valid schedule.
       if (isJobName(text)) return { operation: 'preview', name: text, query: given(query) };
       return { operation: 'preview', query: given({ ...query, schedule: text }) };
     },
@@ -80,7 +80,7 @@ function previewText({ schedule, meaning, zone, times, left_out: leftOut }: Prev
         ].join(', '),
       ];
     });
-  // A child has no schedule, and others may have no times: they run by hand, or theirs are over.
+  // Child jobs, manual jobs and expired schedules have no upcoming times.
   if (rows.length === 0) return `${schedule === '' ? '' : `${schedule}: `}${meaning}\n`;
   const isUtc = zone === 'UTC';
   const hasNotes = rows.some(([, , note]) => note !== '');

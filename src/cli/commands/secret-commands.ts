@@ -1,4 +1,4 @@
-/** `carillon secret`: values that only running jobs can read. */
+/** `carillon secret`: manages secrets, whose values only running jobs can read. */
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import type { Command } from 'commander';
@@ -66,12 +66,15 @@ function listText(reply: ClientReply): string {
   return rows.length === 0 ? 'there are no secrets\n' : table(['NAME', 'SET', 'BY', 'KEY'], rows, '');
 }
 
-/** `echo` and editors end a line that is none of the value. A text of several lines, such as a key in PEM, stays whole. */
+/**
+ * Strips the newline that `echo` or an editor adds to a single line. Multi-line values such as PEM keys are kept
+ * intact.
+ */
 function withoutLineEnd(text: string): string {
   return /^[^\n]*\n$/.test(text) ? text.replace(/\r?\n$/, '') : text;
 }
 
-/** A line that a person types and the terminal does not show. */
+/** Prompts for a line without echoing it. */
 function readHidden(question: string): Promise<string> {
   process.stderr.write(question);
   const silent = new Writable({ write: (_chunk, _encoding, done) => done() });

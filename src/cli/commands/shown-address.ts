@@ -1,4 +1,4 @@
-/** How texts show where a command asks, so that the commands that they advise ask there too. */
+/** The server address: its default, its normalization, and how it is repeated in suggested commands. */
 import { withoutSecrets } from '../../client/shown-address.ts';
 
 export const URL_DEFAULT = 'http://127.0.0.1:8080';
@@ -10,7 +10,7 @@ export interface Address {
   readonly tokenFile?: string;
 }
 
-/** What to write behind such a command: the flags that this one was given, each with a blank in front. */
+/** Returns this command's connection flags, each with a leading space, to append to a suggested command. */
 export function whereOf({ url, cluster, natsCreds, tokenFile }: Address): string {
   const flags = [
     ['--url', url === undefined ? undefined : withoutSecrets(url)],
@@ -21,7 +21,7 @@ export function whereOf({ url, cluster, natsCreds, tokenFile }: Address): string
   return flags.map(([flag, value]) => (value === undefined ? '' : ` ${flag} ${value}`)).join('');
 }
 
-/** `localhost:8080` is the HTTP of a server, and port 4222 is that of NATS. */
+/** Adds a scheme to a bare `host:port`: `nats` for port 4222, otherwise `http`. */
 export function withScheme(url: string): string {
   const port = /^(?:[a-z0-9.-]+|\[[0-9a-f:]+\]):([0-9]{1,5})\/?$/i.exec(url)?.[1];
   return port === undefined ? url : `${port === '4222' ? 'nats' : 'http'}://${url}`;

@@ -1,4 +1,4 @@
-/** `carillon token` and `carillon whoami`: who may do what. */
+/** `carillon token` and `carillon whoami`: API tokens and their permissions. */
 import type { Command } from 'commander';
 import { type ClientReply, parseItems, parseReply } from '../../client/client.ts';
 import { ROLES } from '../../jobs/role.ts';
@@ -97,7 +97,7 @@ function tokensText(reply: ClientReply): string {
   return table(['NAME', 'ROLE', 'ONLY', 'EXPIRES', 'MADE BY'], rows, 'there are no tokens');
 }
 
-/** Such as `jobs backup-*, label team=db`. */
+/** Formats a token's scope, such as `jobs backup-*, label team=db`. */
 function limitsOf({ jobs, labels, nodes, su, secrets }: Document): string {
   const list = (word: string, items: unknown): string[] =>
     Array.isArray(items) ? items.map((item) => `${word} ${textOf(item)}`) : [];

@@ -1,6 +1,6 @@
 /**
- * What a client command says beside its answer, on stderr: lines for people or, with `--json`, an object a line for programs:
- * `{"code", "message"}` for what failed, `{"warning"}`, and `{"note"}` for those who wait.
+ * Writes a client command's diagnostics to stderr. With `--json`, each line is an object: `{"code", "message"}` for
+ * errors, `{"warning"}` or `{"note"}`.
  */
 import { CodedError, messageOf, stackOf } from '../../base/errors.ts';
 
@@ -29,7 +29,7 @@ export function createVoice(
   };
 }
 
-/** What is no failure that we know is a fault of ours, and somebody has to find it. */
+/** An error without a code is a bug, so print its stack. */
 function wordsOf(error: unknown): string {
   if (error instanceof CodedError || !(error instanceof Error)) return messageOf(error);
   return stackOf(error);

@@ -1,4 +1,4 @@
-/** What is said to those who wait for a run while nothing comes of it. */
+/** Notes that explain to a waiting user why a run is not making progress. */
 import { parseItems, parseReply } from '../../client/client.ts';
 import type { Holder } from '../../executors/executor.ts';
 import { type Lacking, waitWords } from '../../jobs/lack-words.ts';
@@ -7,18 +7,18 @@ import { type Session, textOf } from './client-command.ts';
 import type { Document } from './job-file.ts';
 import { duration } from './output.ts';
 
-/** Of a run that is pending, with the command that shows more. A run by hand waits for no other one of its job. */
+/** Explains why a run is pending, and suggests a command that shows more. */
 export function waitText(
   { reason, why }: { readonly reason?: unknown; readonly why?: unknown },
   where: string,
 ): string {
-  // Servers of earlier builds say no more than the code.
+  // Older servers send only the reason code.
   const words = typeof why === 'string' ? why : `waits ${waitWords(String(reason), UNKNOWN)}`;
   const command = COMMANDS.find(([about]) => about.test(words))?.[1];
   return command === undefined ? words : `${words}; see: ${command}${where}`;
 }
 
-/** What shows more of that which a run waits for. Of other waits, such as that for the end of a pause, there is no more to see. */
+/** The command to suggest for each kind of wait. Others, such as a pause, have no further details. */
 const COMMANDS: readonly (readonly [about: RegExp, command: string])[] = [
   [/\blimit\b/, 'carillon limit list'],
   [/\bblackout\b/, 'carillon calendar list'],
@@ -28,20 +28,20 @@ const COMMANDS: readonly (readonly [about: RegExp, command: string])[] = [
 
 const UNKNOWN: Lacking = { lack: undefined, tags: null, nodes: null };
 
-/** Undefined unless the run is between two attempts: nothing runs then. */
+/** Returns undefined unless the run is waiting for a retry. */
 export function nextTryText({ next_try_at: next }: Document, nowMs: number): string | undefined {
   if (typeof next !== 'string') return undefined;
   const waitMs = Date.parse(next) - nowMs;
   return waitMs > 0 ? `next try in ${duration(waitMs)}` : 'next try is due';
 }
 
-/** Where all slots are taken a run may wait for ten minutes: whoever waits for it is told why nothing happens. */
+/** Delay before the first note. A run can wait ten minutes for a free slot. */
 const SILENT_MS = 3_000;
 
-/** Between looks at a run that goes on; they become rarer. */
+/** The poll interval doubles up to this limit. */
 const LOOK_MS_MAX = 60_000;
 
-/** `end` it once the run has ended. */
+/** Call `end` when the run has finished. */
 export function noteWaiting(
   session: Pick<Session, 'ask' | 'note' | 'where'>,
   name: string,
@@ -51,7 +51,7 @@ export function noteWaiting(
   let told: string | undefined;
   let delayMs = silentMs;
   const look = async () => {
-    // The question that matters is still open, and says what is wrong.
+    // Ignore errors: the main request is still open and will report them.
     const why = await whyWaiting(session, name).catch(() => undefined);
     if (isOver) return;
     if (why !== undefined && why !== told) session.note(why);
@@ -79,7 +79,7 @@ async function whyWaiting(session: Pick<Session, 'ask' | 'where'>, name: string)
   return why && `run ${id} ${why}`;
 }
 
-/** Undefined where no execution waits for a process that holds its output open. */
+/** Explains that a leftover process keeps an execution's output open. Returns undefined if none does. */
 function holderText(run: Readonly<Record<string, unknown>>, id: string, where: string): string | undefined {
   const executions = run['executions'] as readonly { readonly waits_for?: Holder; readonly node_name?: unknown }[];
   const held = executions.find(({ waits_for: holder }) => holder !== undefined);
@@ -88,12 +88,12 @@ function holderText(run: Readonly<Record<string, unknown>>, id: string, where: s
   return `goes on at ${textOf(held.node_name)}: ${holderWords(held.waits_for)}; ${remedy}`;
 }
 
-/** By then the cluster knows that a node has gone. */
+/** Long enough for the cluster to detect a failed node. */
 const UNHEARD_MS = 10_000;
 
 /**
- * For who follows the output of a run, which may be silent for hours: says once that it has not begun, or that its node is gone. Call
- * what it returns whenever something comes.
+ * While following output, notes once if the run is silent because it has not started or its node is unreachable. Call
+ * the returned function on every event.
  */
 export function noteSilence(
   session: Pick<Session, 'ask' | 'note' | 'where'>,
@@ -102,17 +102,17 @@ export function noteSilence(
 ): () => void {
   let isTold = false;
   const look = async () => {
-    // The question that matters is still open, and says what is wrong.
+    // Ignore errors: the main request is still open and will report them.
     const why = await whySilent(session, id).catch(() => undefined);
     isTold = why !== undefined;
     if (isTold) session.note(`run ${id} ${why}`);
     else {
-      // Something may have come meanwhile, and set it again.
+      // An event may have rearmed the timer in the meantime.
       clearTimeout(timer);
       timer = lookAfter(silentMs);
     }
   };
-  // The command ends with its run.
+  // The timer must not keep the process alive.
   const lookAfter = (ms: number) => setTimeout(look, ms).unref();
   let timer = lookAfter(Math.min(silentMs, SILENT_MS));
   return () => void (isTold || timer.refresh());

@@ -1,23 +1,25 @@
-/** Jobs in YAML 1.2, as the JSON that they stand for: `no` and `on` are texts, and numbers keep their digits. */
+/** Converts YAML 1.2 job files to JSON. `no` and `on` are strings, and numbers keep their exact digits. */
 import { type JsonOut, WrittenJson, writeJson } from '../../api/json-text.ts';
 import { CodedError, messageOf } from '../../base/errors.ts';
 import type { ParsedText } from '../../base/text.ts';
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
 
 export interface YamlValue extends ParsedText {
-  /** Which document of the text, from 0 on. */
+  /** Zero-based index of the YAML document. */
   readonly document: number;
-  /** Of values that may lack a part, with their lines. */
+  /** Warnings, with line numbers, about values that may have been cut short. */
   readonly doubts: readonly string[];
 }
 
-/** Throws `invalid` with the line. `what` begins the message. Documents without a value, as behind a last `---`, are left out. */
+/**
+ * Throws `invalid` with the line number, prefixed by `what`. Empty documents, as after a trailing `---`, are skipped.
+ */
 export async function parseYamlTexts(written: string, what: string): Promise<readonly YamlValue[]> {
   const [{ parseAllDocuments, visit, LineCounter }, { adviceFor, slipsIn }] = await Promise.all([
     import('yaml'),
     import('./yaml-slips.ts'),
   ]);
-  // The library knows no line that ends with a carriage return alone.
+  // The library does not accept a lone carriage return as a line ending.
   const text = written.replaceAll(/\r\n?/g, '\n');
   const lines = new LineCounter();
   const refuse = (offset: number, message: string, cause: unknown): never => {
@@ -28,7 +30,7 @@ export async function parseYamlTexts(written: string, what: string): Promise<rea
   };
   const documents = [...parseAllDocuments(text, { lineCounter: lines, merge: true, prettyErrors: false })];
   return documents.flatMap((document, place) => {
-    // A tag that is not known is a warning, and would leave its value out.
+    // Treat warnings as errors: an unknown tag is only a warning, but would drop its value.
     const [fault] = [...document.errors, ...document.warnings].sort((left, right) => left.pos[0] - right.pos[0]);
     if (fault !== undefined) return refuse(fault.pos[0], fault.message, fault);
     const slips = slipsIn(document, text).map((slip) => ({ ...slip, at: `line ${lines.linePos(slip.offset).line}` }));
@@ -58,7 +60,7 @@ export async function parseYamlTexts(written: string, what: string): Promise<rea
   });
 }
 
-/** A number or a truth value, with its text. */
+/** A number or boolean with its source text. */
 class Plain {
   readonly value: number | boolean;
   readonly source: string;
@@ -69,10 +71,10 @@ class Plain {
   }
 }
 
-/** An alias may stand for much that holds aliases in turn. */
+/** Bounds the exponential expansion of nested aliases. */
 const ALIASES_MAX = 100_000;
 
-/** `version: 1.10` is a text where a job has texts. */
+/** In string fields, scalars such as `1.10` keep their source text. */
 function jobOf(value: unknown): JsonOut {
   if (!isMap(value)) return jsonOf(value);
   return Object.fromEntries(
@@ -93,7 +95,7 @@ function jsonOf(value: unknown, isText = false, isInput = false): JsonOut {
     if (isText) return value.source;
     if (typeof value.value === 'boolean') return value.value;
     if (JSON_NUMBER.test(value.source)) return new WrittenJson(value.source);
-    // The mode 0644 would be 644. Only the input of a function has numbers in all spellings of YAML.
+    // Keep the source text, or the mode 0644 would become 644. Only a function's input accepts all YAML number formats.
     return isInput ? value.value : value.source;
   }
   if (Array.isArray(value)) return value.map((item) => jsonOf(item, isText, isInput));

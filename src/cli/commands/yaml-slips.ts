@@ -1,16 +1,16 @@
-/** Values that people write as in a shell, and that YAML refuses, cuts or reads as something else. */
+/** Detects common YAML mistakes: shell-style values that YAML rejects, truncates or misreads. */
 import { type Document, isCollection, isPair, isScalar, type Scalar, visit } from 'yaml';
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
 
 export interface Slip {
-  /** Where the value stands in the text. */
+  /** The value's offset in the text. */
   readonly offset: number;
   readonly message: string;
-  /** Else somebody may mean it so. */
+  /** True for a definite error, false if it may be intended. */
   readonly isSure: boolean;
 }
 
-/** In a document without faults: what it leaves out without a word. */
+/** Finds values that a valid document silently truncates or misreads. */
 export function slipsIn(document: Document.Parsed, text: string): readonly Slip[] {
   const slips: Slip[] = [];
   visit(document, {
@@ -32,16 +32,16 @@ const TEXTS: ReadonlySet<string> = new Set(
   DOCUMENT_FIELDS.filter(({ kind }) => kind.type === 'string').map(({ json }) => json),
 );
 
-/** Behind them a comment is the rule, and a shell reads one as YAML does. */
+/** Trailing comments are common in these fields, and a shell would treat `#` the same way. */
 const COMMENTED: ReadonlySet<string> = new Set(['schedule', 'timezone', 'command']);
 
 function slipOf(name: string, { value, tag, comment, range }: Scalar, text: string): Slip | undefined {
   const [offset = 0, end = 0] = range ?? [];
   if (tag === '!') return { offset, message: needsQuotes(name, `! ${restOfLine(text, offset)}`), isSure: true };
-  // Most comments have a blank behind the sign.
+  // A real comment usually has a space after the `#`.
   if (typeof comment !== 'string' || !/^\S/.test(comment) || !/^\s*#/.test(restOfLine(text, end))) return undefined;
   const isCut = name === 'command' && /["']/.test(String(value).replaceAll(/(["']).*?\1/gs, ''));
-  // Without a value the text may be a value that somebody has switched off.
+  // An empty value followed by `#text` may be commented out on purpose.
   const mayGoOn = value === null || (typeof value === 'string' && !COMMENTED.has(name.toLowerCase()));
   if (!isCut && !mayGoOn) return undefined;
   const written = restOfLine(text, offset).trim();
@@ -50,7 +50,7 @@ function slipOf(name: string, { value, tag, comment, range }: Scalar, text: stri
   return { offset, message: `${sign} begins a comment, which is no part of the value: ${advice}`, isSure: isCut };
 }
 
-/** For a line that the parser refuses. */
+/** Suggests a fix for a line that the parser rejected. */
 export function adviceFor(line: string): string | undefined {
   if (/^ *\t/.test(line)) return 'a tab stands where YAML wants blanks: indent with blanks';
   if (/^\s*```/.test(line)) return 'this is a mark of Markdown: leave out the lines with ```';

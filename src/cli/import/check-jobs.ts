@@ -1,4 +1,4 @@
-/** Each job as a put would read it, so that no file is written that the cluster refuses. */
+/** Validates imported jobs as the server would, so that no file is written that the cluster would reject. */
 import { readJobDocument } from '../../api/job-document.ts';
 import { CodedError } from '../../base/errors.ts';
 import type { Json } from '../../jobs/job.ts';
@@ -7,7 +7,9 @@ import { EXECUTORS } from '../../jobs/options/executor-kinds.ts';
 import type { Zones } from '../../jobs/zone.ts';
 import type { Imported, ImportedJob, JobFields, Note } from './import.ts';
 
-/** Refused jobs become notes, as do the warnings about others: these change with time, so no file has them. */
+/**
+ * Rejected jobs and warnings become notes. Warnings depend on the current time, so they are not written to the files.
+ */
 export function checkJobs(
   { jobs, notes, ...source }: Imported,
   at: { readonly zones: Zones; readonly nowMs: number },
@@ -15,7 +17,7 @@ export function checkJobs(
   const context: JobCheckContext = {
     ...at,
     defaultZone: 'UTC',
-    // Others may be programs of the nodes.
+    // Unknown executors may be custom ones on the nodes.
     executors: [...new Set([...Object.keys(EXECUTORS), ...jobs.flatMap(({ document }) => executorOf(document))])],
     nodes: null,
     defaultTargets: 'all',

@@ -1,15 +1,18 @@
-/** The command of a crontab line: what the shell reads, and the standard input behind the first percent sign. */
+/** Converts the command and environment of a crontab entry. */
 import { addressesIn } from '../../jobs/addresses.ts';
 import { VARIABLE_NAME } from '../../jobs/variables.ts';
 import type { Variable } from './crontab-lines.ts';
 
 export interface CommandParts {
   readonly command: string;
-  /** Undefined: the line has none. */
+  /** The command's stdin, if any. */
   readonly input?: string;
 }
 
-/** The first bare `%` ends the command, others are line ends of its input. `\%` is a percent sign in both. */
+/**
+ * The first unescaped `%` separates the command from its stdin, where later ones become newlines. `\%` is a literal
+ * percent sign in both.
+ */
 export function splitCommand(text: string): CommandParts {
   const end = /^(?:[^\\%]|\\.|\\$)*/s.exec(text)?.[0].length ?? text.length;
   const command = text.slice(0, end).replaceAll('\\%', '%').trimEnd();
@@ -19,13 +22,13 @@ export function splitCommand(text: string): CommandParts {
 }
 
 interface CommandNeeds {
-  /** That of the crontab; '' for `/bin/sh`. */
+  /** The crontab's SHELL; '' means `/bin/sh`. */
   readonly shell: string;
-  /** Brings the command into the home directory of its user; '' if it starts there, or anywhere. */
+  /** A line that changes to the user's home directory, or '' if none is needed. */
   readonly change: string;
 }
 
-/** Undefined: its shell cannot read the lines that have to stand before it. */
+/** Returns undefined if a `cd` line is needed but the interpreter is not a shell. */
 export function commandFor(command: string, { shell, change }: CommandNeeds): string | undefined {
   const lines = change === '' ? [command] : [change, command];
   if (shell === '' || /^(?:\/usr)?\/bin\/sh$/.test(shell)) return lines.join('\n');
@@ -33,7 +36,7 @@ export function commandFor(command: string, { shell, change }: CommandNeeds): st
   return lines.length > 1 && !isShell ? undefined : [`#!${shell}`, ...lines].join('\n');
 }
 
-/** They tell cron something, and the command nothing. */
+/** Variables that configure cron itself and are not copied to the job. */
 const FOR_CRON: ReadonlySet<string> = new Set([
   'MAILTO',
   'MAILFROM',
@@ -46,10 +49,10 @@ const FOR_CRON: ReadonlySet<string> = new Set([
   'CONTENT_TRANSFER_ENCODING',
 ]);
 
-/** Unless the crontab sets them. */
+/** Cron's defaults. */
 const STANDARD = { SHELL: '/bin/sh', PATH: '/usr/bin:/bin' };
 
-/** `home`: where it is known. */
+/** `home` is the user's home directory, if known. */
 export function environmentOf(
   variables: ReadonlyMap<string, Variable>,
   home: string | undefined,
@@ -59,7 +62,10 @@ export function environmentOf(
   return { ...STANDARD, ...own, ...(home === undefined ? {} : { HOME: home }) };
 }
 
-/** Of the user whom nobody has named, a job would read an empty text: `rm -r /srv/$LOGNAME` would remove too much. */
+/**
+ * Finds a use of `$USER` or `$LOGNAME`. With an unknown user it would be empty, and `rm -r /srv/$LOGNAME` would delete
+ * too much.
+ */
 export function userRead(command: string): string | undefined {
   return /\$(?:(?:LOGNAME|USER)\b|\{(?:LOGNAME|USER)\})/.exec(command)?.[0];
 }

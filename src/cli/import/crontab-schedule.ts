@@ -1,4 +1,4 @@
-/** The five fields of a crontab, or `@daily` and its kin, as a schedule that names the same instants. */
+/** Converts a five-field cron expression, or a descriptor such as `@daily`, to an equivalent schedule. */
 
 export interface ReadSchedule {
   readonly schedule: string;
@@ -29,8 +29,8 @@ export function readCrontabSchedule(text: string): ReadSchedule {
 }
 
 /**
- * When the clock changes, crons start a line that the hour left out right after it, and none of a repeated hour again. Lines whose
- * minute or hour begins with a star go by the clock on the wall, as they do here.
+ * Whether cron adjusts the entry for DST: it runs a skipped time right after the change, and a repeated time only once.
+ * Entries whose minute or hour starts with `*` follow the wall clock, as Carillon does by default.
  */
 export function hasFixedTime(text: string): boolean {
   const [minute = '', hour = ''] = text.split(/\s+/);
@@ -57,7 +57,7 @@ function readField(field: string, place: number, notes: string[]): string {
       );
       return single;
     }
-    // Sunday ends a range as 7.
+    // Sunday at the end of a range is 7.
     return place === WEEKDAY ? item.replace(/^([1-6]|[a-z]{3})-0(?=\/|$)/i, '$1-7') : item;
   });
   return items.join();
@@ -67,8 +67,8 @@ const DAY = 2;
 const WEEKDAY = 4;
 
 /**
- * If a day field begins with a star, cron wants both of them to fit, even if the star has a step. So `1-7` beside a star with the
- * step 7 is the first Sunday. Here `+` says so.
+ * If either day field starts with `*`, even with a step, cron requires both to match. Days `1-7` with a weekday of `*`
+ * and step 7 thus mean the first Sunday. Carillon expresses this with `+`.
  */
 function withBothDays(fields: readonly string[]): readonly string[] {
   const days = [fields[DAY] ?? '*', fields[WEEKDAY] ?? '*'];

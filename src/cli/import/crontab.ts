@@ -1,4 +1,4 @@
-/** A crontab as jobs that run at the same times, in the same shell, with the same variables and input. */
+/** Converts a crontab to jobs with the same schedules, shell, environment and input. */
 import { commandFor, environmentOf, noteOnVariable, receiversOf, splitCommand, userRead } from './crontab-command.ts';
 import { type CrontabEntry, readCrontabLines } from './crontab-lines.ts';
 import { hasFixedTime, readCrontabSchedule } from './crontab-schedule.ts';
@@ -7,18 +7,18 @@ import { documentOf, type Imported, type ImportedJob, type Note, said } from './
 import { Names, nameOfCommand, slug } from './job-names.ts';
 
 export interface CrontabOptions {
-  /** In which cron reads the lines, unless the file says otherwise. */
+  /** Cron's time zone, unless the file sets `CRON_TZ`. */
   readonly zone: string;
-  /** Whether a user stands before the command. */
+  /** Whether entries have a user column. */
   readonly hasUsers: boolean;
-  /** Whose crontab it is. Default: that of the user of the node. */
+  /** The crontab's owner. Defaults to the user that runs the node. */
   readonly user?: string | undefined;
-  /** The home directory of the user, in which cron starts commands. */
+  /** The user's home directory, in which cron starts commands. */
   readonly home?: string | undefined;
   readonly tags?: Readonly<Record<string, string>> | undefined;
-  /** The machine, by which the names of the jobs begin. */
+  /** The host name, used as a prefix for job names. */
   readonly host?: string | undefined;
-  /** Which crontab it is, for the label `crontab` of the jobs. */
+  /** Identifies the crontab in the jobs' `crontab` label. */
   readonly source?: string | undefined;
 }
 
@@ -43,12 +43,12 @@ function leftOut(place: number, text: string): Note {
   return { place, text, isLeftOut: true };
 }
 
-/** A text says why no job comes of the entry. */
+/** Returns the job, or the reason why the entry cannot be imported. */
 function readEntry(entry: CrontabEntry, options: CrontabOptions, names: Names): ImportedJob | string {
   const [, user, line = ''] = options.hasUsers
     ? (/^(\S+)\s+(.*)$/s.exec(entry.command) ?? [])
     : ['', options.user, entry.command];
-  // Crons of the BSDs and of Red Hat: mail only after a failure, or no mail, and no line in the log.
+  // Drop the mail and logging options of BSD and Red Hat cron.
   const { command: own, input } = splitCommand(line.replace(/^(?:-[nqs]+\s+)+/, ''));
   if (own === '') return options.hasUsers ? 'a user and a command are missing' : 'a command is missing';
   const read = user === undefined ? userRead(own) : undefined;
@@ -72,7 +72,7 @@ function readEntry(entry: CrontabEntry, options: CrontabOptions, names: Names): 
     ),
     displayname: titleOf(entry.comment),
     schedule,
-    // An interval has none.
+    // Intervals and `@reboot` have no time zone.
     timezone: schedule.startsWith('@every') || isTimeless ? undefined : zone,
     command,
     executor_config: nonEmpty(
@@ -82,7 +82,7 @@ function readEntry(entry: CrontabEntry, options: CrontabOptions, names: Names): 
     notify: receiversOf(value('MAILTO')),
     metadata: nonEmpty(said({ [LABEL]: options.source })),
     tags: options.tags,
-    // Cron runs on one machine, and skips what it misses.
+    // Cron runs on one machine and does not catch up.
     targets: 1,
     catch_up: isTimeless ? undefined : 'none',
     clock_change: hasFixedTime(entry.schedule) && zone !== 'UTC' ? { missing: 'next', repeated: 'once' } : undefined,
@@ -94,10 +94,10 @@ function readEntry(entry: CrontabEntry, options: CrontabOptions, names: Names): 
   return { place: entry.line, document, comment: entry.comment, notes: [...notes, ...doubts] };
 }
 
-/** Names of files without their directory, and the home directory by name. */
+/** Matches relative paths and references to the home directory. */
 const RELATIVE = /(?:^|[\s;&|(<>=])(?:\.{1,2}(?:[\s/;]|$)|~|[\w.*-]+\/|\*)|>\s*[\w.]|\$\{?HOME\b/;
 
-/** Users such as nobody have no home directory. Most crons run their commands elsewhere then. */
+/** Users such as `nobody` have no home directory; most cron implementations then run the command elsewhere. */
 function changeHome(isRelative: boolean): string {
   return isRelative ? 'cd || exit' : 'cd || cd /';
 }
@@ -113,7 +113,7 @@ function nonEmpty(fields: Readonly<Record<string, unknown>>): Readonly<Record<st
 
 const TITLE_CHARACTERS_MAX = 100;
 
-/** The whole comment where it is short, else its first line. */
+/** Returns the whole comment if it is short, otherwise its first line. */
 function titleOf(comment: string): string {
   const whole = comment.replaceAll('\n', ' ').trim();
   const title = whole.length <= TITLE_CHARACTERS_MAX ? whole : (comment.split('\n')[0] ?? '').trim();

@@ -1,4 +1,4 @@
-/** Jobs of Dkron, as its `/v1/jobs` answers with them. */
+/** Converts the jobs in a Dkron `/v1/jobs` response. */
 import { unknownFields, withFieldNames } from '../../api/unknown-fields.ts';
 import { CodedError } from '../../base/errors.ts';
 import { readAfter } from '../../jobs/after.ts';
@@ -14,7 +14,7 @@ import { namesFor } from './job-names.ts';
 
 export interface DkronOptions {
   readonly zones: Zones;
-  /** Zones that the servers of Dkron may have: the first that fits what Dkron tells of next times. */
+  /** Candidate time zones of the Dkron servers. The first that best matches the reported next times is used. */
   readonly serverZones: readonly string[];
   readonly tags?: Readonly<Record<string, string>> | undefined;
 }
@@ -31,7 +31,7 @@ export function importDkron(value: unknown, { zones, serverZones, tags }: DkronO
   const ranked = serverZones.map((zone) => ({ zone, wrong: misfits(told, zone, zones) }));
   const { zone, wrong } = ranked.reduce((best, other) => (other.wrong < best.wrong ? other : best));
   const notes: Note[] = [];
-  // In winter London and UTC have the same next times, and a machine in UTC has no other zone to try.
+  // Several zones can match, such as London and UTC in winter, and a machine in UTC has no other candidate.
   const isGuess = serverZones.length > 1 && ranked.filter((other) => other.wrong === wrong).length > 1;
   if (isGuess && wrong === 0 && documents.some(isInServerZone)) {
     const text = `jobs without a timezone are read in ${zone}: if Dkron's servers have another one, name it with --timezone`;
@@ -46,7 +46,7 @@ export function importDkron(value: unknown, { zones, serverZones, tags }: DkronO
   return { jobs: documents.map((document) => jobOf(document, { zone, tags, names })), notes };
 }
 
-/** Dkron runs what a job names as dependent, even if that job names another parent, or none. */
+/** Dkron runs a job's `dependent_jobs` even if their `parent_job` does not point back to it. */
 function loneDependents(parent: Fields, documents: readonly Fields[]): readonly Note[] {
   const dependents = Array.isArray(parent['dependent_jobs']) ? parent['dependent_jobs'] : [];
   const place = String(parent['name']);
@@ -55,7 +55,7 @@ function loneDependents(parent: Fields, documents: readonly Fields[]): readonly 
     .map((name) => ({ place, text: `Dkron runs ${name} after it: set the parent_job of ${name}` }));
 }
 
-/** Dkron reads a schedule in the zone of its servers unless the job has another one, which does not count beside `@daily`. */
+/** Dkron uses the servers' zone unless the job sets one, and always for descriptors such as `@daily`. */
 function isInServerZone({ schedule, timezone }: Fields): boolean {
   const text = String(schedule ?? '');
   if (text === '' || /^(?:CRON_)?TZ=|^@(?:every|at|after|manually)\b/i.test(text)) return false;
@@ -64,7 +64,7 @@ function isInServerZone({ schedule, timezone }: Fields): boolean {
 
 function toldTime(document: Fields): readonly ToldTime[] {
   const nextMs = readNext(document['next']);
-  // Until a job may start, Dkron tells that time.
+  // Before `starts_at`, Dkron reports that as the next time.
   if (
     nextMs === undefined ||
     nextMs === readNext(document['starts_at']) ||
@@ -76,9 +76,9 @@ function toldTime(document: Fields): readonly ToldTime[] {
 }
 
 interface Context extends Pick<DkronOptions, 'tags'> {
-  /** Of the servers. */
+  /** The Dkron servers' time zone. */
   readonly zone: string;
-  /** By those that the jobs have in Dkron. */
+  /** Maps Dkron job names to Carillon job names. */
   readonly names: ReadonlyMap<string, string>;
 }
 
@@ -121,11 +121,11 @@ function jobOf(written: Fields, { zone: serverZone, tags, names }: Context): Imp
   };
 }
 
-/** In its first versions Dkron had the task of a job beside the other fields. */
+/** Upgrades the format of early Dkron versions, which had the command and environment as top-level fields. */
 function ofToday({ shell, environment_variables: variables, ...document }: Fields): Fields {
   const { command, executor } = document;
   const pairs = Array.isArray(variables) ? variables.map((line) => String(line).split(/=(.*)/s, 2)) : [];
-  // By itself `command` means a line for a shell.
+  // In Carillon, a top-level `command` always runs in a shell.
   const isPlain = shell === false && Boolean(command) && !executor;
   return {
     ...document,
@@ -134,21 +134,21 @@ function ofToday({ shell, environment_variables: variables, ...document }: Field
   };
 }
 
-/** At their default, Dkron's fields say nothing. */
+/** Whether a Dkron field has a non-default value. */
 function isSaid(field: string, value: unknown): boolean {
   if (value === undefined || value === null || value === '' || value === false || value === 0) return false;
   if (typeof value === 'object' && Object.keys(value).length === 0) return false;
   return field !== 'concurrency' || value !== 'allow';
 }
 
-/** Of a script in `shell` form, which begins with the program that reads it: a comment for Dkron. */
+/** Returns the interpreter in a shell command's shebang line, which Dkron ignores. */
 function interpreterOf({ executor, executor_config: config }: Fields): string | undefined {
   const { command, shell } = (config ?? {}) as Fields;
   const [, program] = /^#! *(\S.*)/.exec(String(command ?? '')) ?? [];
   return executor === 'shell' && shell === 'true' && program?.trim() !== '/bin/sh' ? program?.trim() : undefined;
 }
 
-/** A line for a shell in its short form. */
+/** Converts a shell command to the top-level `command` shorthand. */
 function taskOf({ executor, executor_config: config }: Fields): Fields {
   const { command, shell, ...others } = (config ?? {}) as Fields;
   if (executor !== 'shell' || shell !== 'true' || typeof command !== 'string') return {};
@@ -157,11 +157,11 @@ function taskOf({ executor, executor_config: config }: Fields): Fields {
 
 interface DkronSchedule {
   readonly schedule: string;
-  /** Fields that the schedule needs beside it. */
+  /** Additional job fields that the schedule requires. */
   readonly fields: Readonly<Record<string, string>>;
 }
 
-/** `name`: that of the job in Dkron, and `renamed` that of the job here, which would choose other numbers for `~`. */
+/** `~` is hashed from the job name, so a renamed job gets the values resolved from its Dkron `name`. */
 function readDkronSchedule(text: string, name: string, renamed: string): DkronSchedule {
   const after = readAfter(text);
   if (after === undefined) return { schedule: name === renamed ? text : withNumbers(text, name), fields: {} };
@@ -180,11 +180,11 @@ function withNumbers(text: string, name: string): string {
 interface ToldTime {
   readonly name: string;
   readonly schedule: string;
-  /** The next time, as Dkron tells it. */
+  /** The next time as reported by Dkron. */
   readonly nextMs: number;
 }
 
-/** How many of the times cannot be in the zone. */
+/** Counts the reported next times that do not match their schedule in the zone. */
 function misfits(told: readonly ToldTime[], zone: string, zones: Zones): number {
   const table = zones.table(zone);
   if (table === undefined) return told.length;
@@ -195,7 +195,7 @@ function misfits(told: readonly ToldTime[], zone: string, zones: Zones): number 
   }).length;
 }
 
-/** The next time of a job; undefined where there is none, which Dkron tells as a time of long ago. */
+/** Returns undefined if there is no next time, which Dkron reports as the zero time. */
 function readNext(value: unknown): number | undefined {
   const ms = typeof value === 'string' ? parseInstant(value) : undefined;
   return ms !== undefined && ms > 0 ? ms : undefined;

@@ -1,13 +1,16 @@
-/** What an earlier import has written, beside what this one found: each line keeps its job, and nobody's job is taken. */
+/**
+ * Matches a crontab import against the files of a previous one, so that each line keeps its job name and no other
+ * crontab's job is overwritten.
+ */
 import type { Imported, ImportedJob } from './import.ts';
 import { Names } from './job-names.ts';
 
-/** The label of an imported job whose value is its crontab. */
+/** The label that records which crontab a job came from. */
 export const LABEL = 'crontab';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** A job in a file of the directory. */
+/** A job already in the output directory. */
 export interface FormerJob {
   readonly file: string;
   readonly document: Fields;
@@ -15,17 +18,17 @@ export interface FormerJob {
 
 export interface Matched {
   readonly jobs: readonly ImportedJob[];
-  /** Jobs of the same crontab whose lines are gone. */
+  /** Jobs from this crontab whose lines have been removed. */
   readonly gone: readonly FormerJob[];
-  /** Jobs of another crontab, whose names this one needs. */
+  /** Jobs from another crontab whose names conflict with this import. */
   readonly taken: readonly FormerJob[];
 }
 
-/** Only lines of a crontab have no names: jobs of other sources keep theirs. */
+/** Only crontab entries need matching; jobs from other sources have their own names. */
 export function matchFormer({ jobs, crontab }: Imported, former: readonly FormerJob[]): Matched {
   if (crontab === undefined) return { jobs, gone: [], taken: [] };
   const isOf = (sources: readonly unknown[]) => former.filter(({ document }) => sources.includes(crontabOf(document)));
-  // Files of earlier builds do not say where they come from.
+  // Files written by older versions have no crontab label.
   const own = new Set(isOf([undefined, crontab]));
   const kept = new Map<ImportedJob, string>();
   for (const keyOf of [lineOf, commandOf]) {
@@ -53,7 +56,6 @@ export function matchFormer({ jobs, crontab }: Imported, former: readonly Former
   };
 }
 
-/** By the label that an import gives its jobs. */
 function crontabOf({ metadata }: Fields): string | undefined {
   const { [LABEL]: crontab } = (metadata ?? {}) as Fields;
   return typeof crontab === 'string' ? crontab : undefined;
@@ -63,7 +65,7 @@ function lineOf(document: Fields): string {
   return JSON.stringify([document['schedule'], commandOf(document)]);
 }
 
-/** The last line alone: what an import writes above it may change. */
+/** Compares only the last line, because the preamble that the import adds may change. */
 function commandOf({ command, executor_config: config }: Fields): string {
   const { su = null } = (config ?? {}) as Fields;
   return JSON.stringify([su, String(command).trimEnd().split('\n').at(-1)]);

@@ -1,44 +1,44 @@
 /**
- * Jobs of other schedulers as documents that `job put` and `apply` take. Rules only: `carillon import` in `commands/` reads the
- * sources and writes the files.
+ * Converts jobs from other schedulers to documents for `job put` and `apply`. This folder does no I/O: the `carillon
+ * import` command reads the sources and writes the files.
  *
  *   text ──► crontab, dkron, kubernetes ──► Imported ──► check-jobs ──► import-files
  *                                              └── notes, each at its place in the source
  */
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
 
-/** What the source means and the job does not, or what somebody has to do. */
+/** A difference between the source and the imported job, or a manual step for the user. */
 export interface Note {
-  /** Line of the source, or the name of the job there; '' for the source as a whole. */
+  /** The line number or job name in the source; '' for the source as a whole. */
   readonly place: number | string;
-  /** The job that came of it, if the note is about one. */
+  /** The resulting job, if any. */
   readonly job?: string;
   readonly text: string;
-  /** The source has a job here, and none came of it. */
+  /** Set if the job could not be imported. */
   readonly isLeftOut?: true;
 }
 
 export interface ImportedJob {
   readonly place: number | string;
   readonly document: JobFields;
-  /** What the source says about the job, for people. */
+  /** The job's comment in the source. */
   readonly comment: string;
-  /** Stand in its file too. */
+  /** Also written to the job's file, as comments. */
   readonly notes: readonly string[];
 }
 
-/** As in a job's document; fields that are undefined are not written. */
+/** A job document. Undefined fields are not written. */
 export type JobFields = Readonly<Record<string, unknown>> & { readonly name: string };
 
 export interface Imported {
   readonly jobs: readonly ImportedJob[];
-  /** About the source, and about jobs that were left out. */
+  /** Notes about the source as a whole and about skipped jobs. */
   readonly notes: readonly Note[];
-  /** Which crontab the jobs come from, as their label says. */
+  /** The value of the jobs' `crontab` label. */
   readonly crontab?: string | undefined;
 }
 
-/** In the order of the manual, without the fields that say nothing. */
+/** Orders the fields as in the manual and drops empty ones. */
 export function documentOf(fields: JobFields): JobFields {
   return said(Object.fromEntries(DOCUMENT_FIELDS.map(({ json }) => [json, fields[json]]))) as JobFields;
 }

@@ -1,16 +1,16 @@
-/** Names for jobs that had none: made from the command, so that the next import of the same line finds the same name. */
+/** Generates job names. A name derives from the command, so importing the same line again gives the same name. */
 
 import { isJobName } from '../../jobs/ids.ts';
 
 const NAME_CHARACTERS_MAX = 40;
 const WORDS_MAX = 4;
 
-/** Words of the shell, behind which a command may begin. */
+/** Shell keywords that can precede a command. */
 const KEYWORDS = /^(?:(?:if|then|else|elif|while|until|do|!|\{|\()(?:\s+|$)|\()+/;
-/** Programs that prepare the work, and words of the shell that name none. */
+/** Setup commands and shell syntax, which make poor names. */
 const PREPARES =
   /^(?:cd|test|\.|source|export|set|ulimit|umask|sleep|command|true|:|mkdir|perl -e|for|case|fi|done|esac)(?:\s|$)|^[[})]|^$/;
-/** These run the program behind them. */
+/** Wrappers and interpreters, which run the program that follows them. */
 export const STANDS_BEFORE: ReadonlySet<string> = new Set(
   [
     'sudo',
@@ -29,7 +29,10 @@ export const STANDS_BEFORE: ReadonlySet<string> = new Set(
   ].concat(['sh', 'bash', 'dash', 'zsh', 'python', 'python3', 'php', 'perl', 'ruby', 'node', 'java']),
 );
 
-/** `/usr/bin/php /srv/app/artisan schedule:run >/dev/null` is `artisan-schedule-run`. '' if nothing in it is fit for a name. */
+/**
+ * `/usr/bin/php /srv/app/artisan schedule:run >/dev/null` becomes `artisan-schedule-run`. Returns '' if no word is
+ * suitable.
+ */
 export function nameOfCommand(command: string): string {
   const parts = command.split(/\n|&&|\|\|?|;/).map((part) =>
     part
@@ -47,7 +50,7 @@ export function nameOfCommand(command: string): string {
   return slug([baseOf(program), ...rest.filter(isNamed).map(baseOf)].slice(0, WORDS_MAX).join(' '));
 }
 
-/** As the name of a job may be written; '' for a text without letters and digits. */
+/** Converts text to a valid job name, or '' if it has no letters or digits. */
 export function slug(text: string, charactersMax = NAME_CHARACTERS_MAX): string {
   const words = text
     .normalize('NFKC')
@@ -62,7 +65,7 @@ export function slug(text: string, charactersMax = NAME_CHARACTERS_MAX): string 
   return name;
 }
 
-/** Gives each name once: `backup`, `backup-2`. */
+/** Allocates unique names: `backup`, `backup-2`. */
 export class Names {
   readonly #taken: Set<string>;
 
@@ -83,7 +86,7 @@ export class Names {
   }
 }
 
-/** Of names that another scheduler allows, those that jobs have here: `Backup DB` is `backup-db`. */
+/** Maps another scheduler's job names to valid ones: `Backup DB` becomes `backup-db`. */
 export function namesFor(others: readonly string[]): ReadonlyMap<string, string> {
   const names = new Names(others.filter(isJobName));
   const nameOf = (own: string) => {
@@ -93,10 +96,10 @@ export function namesFor(others: readonly string[]): ReadonlyMap<string, string>
   return new Map(others.map((own) => [own, nameOf(own)]));
 }
 
-/** Each may take three bytes, of 255. */
+/** A name has at most 255 bytes, and a character can take three. */
 const OTHER_CHARACTERS_MAX = 80;
 
-/** Options, numbers, locks and what only a shell can read say little. */
+/** Excludes options, numbers, lock and log files, and shell expansions. */
 function isNamed(word: string): boolean {
   return !/^[-+%"'$`(]|^[\d.:]+[smhd]?$|\.(?:lock|pid|log)$|^$/.test(word);
 }

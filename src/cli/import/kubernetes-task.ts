@@ -1,4 +1,4 @@
-/** The work of a CronJob as a Job in Kubernetes, as a container of a node, or as a command there. */
+/** Converts a CronJob's pod to executor options: a Kubernetes Job, a container on a node, or a shell command. */
 import { formatSize } from '../../jobs/size.ts';
 import { quoted } from '../../jobs/split-words.ts';
 import { said } from './import.ts';
@@ -8,12 +8,12 @@ export const TASK_EXECUTORS = ['kubernetes', 'container', 'shell'] as const;
 export type TaskExecutor = (typeof TASK_EXECUTORS)[number];
 
 export interface Task {
-  /** Of the job. */
+  /** Job fields. */
   readonly fields: Fields;
   readonly notes: readonly string[];
 }
 
-/** `template`: the `jobTemplate`. A text says why there is no work to take over. */
+/** `template` is the `jobTemplate`. Returns the task, or the reason why it cannot be imported. */
 export function taskBy(executor: TaskExecutor, template: Fields, namespace: string): Task | string {
   const pod = fieldsIn(template, 'spec', 'template', 'spec');
   const [container, ...others] = listIn(pod, 'containers');
@@ -27,13 +27,13 @@ export function taskBy(executor: TaskExecutor, template: Fields, namespace: stri
   return { fields, notes: [...notes, ...own] };
 }
 
-/** Short where image, command and variables are all there is, else the whole Job. */
+/** Uses the short form if image, command and environment suffice, otherwise a full Job manifest. */
 function inKubernetes(template: Fields, namespace: string): Task {
   const short = shortForm(template);
   if (short !== undefined) return { fields: kubernetes({ ...short, namespace }), notes: [] };
   const spec = fieldsIn(template, 'spec');
   const pod = fieldsIn(spec, 'template', 'spec');
-  // Carillon tries again, ends what takes too long, and deletes what has ended.
+  // Carillon handles retries, timeouts and cleanup itself.
   const others = Object.fromEntries(Object.entries(spec).filter(([name]) => !OWN_FIELDS.has(name)));
   const manifest = {
     apiVersion: 'batch/v1',
@@ -69,7 +69,7 @@ function shortForm(template: Fields): Fields | undefined {
     hasOnly(container, SHORT_CONTAINER) &&
     variables.lost.length === 0 &&
     pullsAsUsual(container) &&
-    // Without a command the arguments are those of the image's own.
+    // `args` without `command` go to the image's entrypoint, which the short form cannot express.
     (container['args'] === undefined || container['command'] !== undefined) &&
     (container['resources'] === undefined || memory.isAll);
   if (!isShort) return undefined;
@@ -82,7 +82,10 @@ function shortForm(template: Fields): Fields | undefined {
   };
 }
 
-/** An image without a version, or with `latest`, is pulled for each pod if nothing else is said. */
+/**
+ * Whether the pull policy is the Kubernetes default: `Always` for an untagged or `latest` image, otherwise
+ * `IfNotPresent`.
+ */
 function pullsAsUsual({ image, imagePullPolicy: policy }: Fields): boolean {
   const usual = /:(?!latest$)[^/]+$/.test(String(image)) ? 'IfNotPresent' : 'Always';
   return policy === undefined || policy === usual;
@@ -130,7 +133,7 @@ function inShell(container: Fields): Partial<Task> & Pick<Task, 'notes'> {
   return { fields, notes: [place, ...lost, ...replacedNotes(container)] };
 }
 
-/** Only Kubernetes puts variables into commands. */
+/** Only Kubernetes expands `$(VAR)` in commands. */
 function replacedNotes(container: Fields): readonly string[] {
   const all = [...words(container['command']), ...words(container['args'])].join(' ');
   const [found] = /\$\([A-Za-z_]\w*\)/.exec(all) ?? [];
@@ -175,7 +178,7 @@ const UNITS: Readonly<Record<string, number>> = {
   Ti: 2 ** 40,
 };
 
-/** `isAll`: the resources say nothing else. */
+/** `isAll` is true if the memory limit is the only resource setting. */
 function memoryOf(container: Fields): { readonly limit: string | undefined; readonly isAll: boolean } {
   const resources = fieldsIn(container, 'resources');
   const limits = fieldsIn(resources, 'limits');
@@ -189,7 +192,7 @@ function words(value: unknown): readonly string[] {
   return Array.isArray(value) ? value.map(String) : [];
 }
 
-/** As people write a command where it can be read so, else as a JSON list. */
+/** Formats arguments as a command line, or as a JSON list if they contain single quotes or newlines. */
 function lineOf(list: readonly string[]): string | undefined {
   if (list.length === 0) return undefined;
   return list.some((word) => /['\n]/.test(word)) ? JSON.stringify(list) : list.map(quoted).join(' ');

@@ -1,4 +1,7 @@
-/** CronJobs of Kubernetes: what `batch/v1` and `batch/v1beta1` say of time and failure. `kubernetes-task` has the work itself. */
+/**
+ * Converts the scheduling and retry settings of Kubernetes CronJobs (`batch/v1` and `batch/v1beta1`).
+ * `kubernetes-task.ts` converts the pod.
+ */
 import { documentOf, type Imported, type ImportedJob, type JobFields, type Note } from './import.ts';
 import { Names } from './job-names.ts';
 import { type TaskExecutor, taskBy } from './kubernetes-task.ts';
@@ -6,7 +9,7 @@ import { type Fields, fieldsIn, type Manifest, numberIn } from './manifests.ts';
 
 export interface KubernetesOptions {
   readonly executor: TaskExecutor;
-  /** In which the controllers of Kubernetes read schedules without a zone of their own. */
+  /** The controller's time zone, used for schedules that set none. */
   readonly zone: string;
   readonly tags?: Readonly<Record<string, string>> | undefined;
 }
@@ -63,7 +66,7 @@ const CONCURRENCY: ReadonlyMap<string, string> = new Map([
   ['Replace', 'replace'],
 ]);
 
-/** Carillon runs older times than that only after a downtime. */
+/** Carillon treats times older than this as catch-up after downtime. */
 const CATCH_UP_SECONDS = 60;
 
 function latest(seconds: number | undefined, notes: string[]): Fields {
@@ -75,7 +78,7 @@ function latest(seconds: number | undefined, notes: string[]): Fields {
   return { start_within: `${seconds}s` };
 }
 
-/** Kubernetes tries six times again if nothing else is said, and doubles ten seconds up to six minutes. */
+/** By default Kubernetes retries six times, with exponential backoff from ten seconds up to six minutes. */
 function triesOf(job: Fields, notes: string[]): Fields {
   const seconds = numberIn(job, 'activeDeadlineSeconds');
   const retries = numberIn(job, 'backoffLimit') ?? 6;

@@ -1,4 +1,4 @@
-/** The resources in a text of YAML or JSON: of several documents, and in lists as `kubectl get -o yaml` writes them. */
+/** Parses Kubernetes resources from YAML or JSON, including multi-document files and `kubectl get -o yaml` lists. */
 import { isMap, isNode, isScalar, isSeq, LineCounter, type Node, parseAllDocuments } from 'yaml';
 import { CodedError } from '../../base/errors.ts';
 import { isJsonMap } from '../../jobs/field-kinds.ts';
@@ -9,12 +9,12 @@ export interface Manifest {
   readonly fields: Fields;
 }
 
-/** Throws `invalid`, with the place of the first fault. */
+/** Throws `invalid` with the position of the first error. */
 export function readManifests(text: string, source: string): readonly Manifest[] {
   if (/^\s*(?:- )?(?:[\w.-]+:\s+)?\{\{/m.test(text))
     throw new CodedError('invalid', `${source} is the template of a chart: render it first, as helm template does`);
   const lineCounter = new LineCounter();
-  // Kubernetes reads `<<` as a merge.
+  // Kubernetes supports `<<` merge keys.
   const documents = parseAllDocuments(text.replace(/\r\n?/g, '\n'), { lineCounter, merge: true, logLevel: 'error' });
   if ('empty' in documents) return [];
   return documents.flatMap((document): readonly Manifest[] => {
@@ -41,28 +41,28 @@ interface Resource {
   readonly comment: string | null | undefined;
 }
 
-/** `above`: the comment that stands there belongs to the first resource. */
+/** `above` is the document's leading comment, which belongs to its first resource. */
 function resourcesIn(node: unknown, above?: string | null): readonly Resource[] {
   if (isSeq(node))
     return node.items.flatMap((item, place) => resourcesIn(item, place === 0 ? node.commentBefore : null));
   if (!isMap(node)) return [];
   const items = node.get('items');
   if (isSeq(items)) return resourcesIn(items);
-  // Without a blank line between, the comment belongs to the first key.
+  // Unless a blank line follows it, the parser attaches the comment to the first key.
   const key = node.items[0]?.key;
   return [{ node, comment: node.commentBefore ?? above ?? (isNode(key) ? key.commentBefore : null) }];
 }
 
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** Fields of an object in a manifest; none where there is no such object. */
+/** Returns the object at a path, or an empty object if there is none. */
 export function fieldsIn(fields: Fields, ...path: readonly string[]): Fields {
   let found: unknown = fields;
   for (const name of path) found = isJsonMap(found) && Object.hasOwn(found, name) ? found[name] : undefined;
   return isJsonMap(found) ? found : {};
 }
 
-/** People put quotes around numbers, too. */
+/** Also accepts quoted numbers. */
 export function numberIn(fields: Fields, name: string): number | undefined {
   const found = fields[name];
   if (typeof found === 'number') return found;

@@ -1,13 +1,13 @@
-/** Lines of `/etc/crontab` and `/etc/cron.d` name a user before the command, those of people do not. */
+/** Detects whether a crontab has a user column, as `/etc/crontab` and `/etc/cron.d` do. */
 import { isUsualUser } from '../../jobs/crontab-line.ts';
 import { STANDS_BEFORE } from './job-names.ts';
 
 const USER = /^[a-z_][a-z0-9_-]{0,31}\$?$/;
-/** Programs whose first word is often a path, or the name of another program. */
+/** Common programs whose first argument is often a path or another program. */
 const TOOLS =
   /^(?:apt|apt-get|aws|cat|cd|chmod|chown|composer|cp|curl|date|docker|du|echo|find|git|kubectl|ls|make|mkdir|mv|mysqldump|npm|npx|pg_dump|podman|psql|restic|rclone|rm|rsync|run-parts|service|source|systemctl|tar|test|touch|wget|yarn)$/;
 
-/** `commands`: all that stands behind the schedules. Undefined: the lines can be read both ways. */
+/** `commands` holds the text after each entry's schedule. Returns undefined if the crontab is ambiguous. */
 export function hasUserColumn(path: string, text: string, commands: readonly string[]): boolean | undefined {
   if (/(?:^|\/)(?:etc\/crontab|cron\.d\/[^/]+)$/.test(path)) return true;
   const header = /^#.*\bdow\s+(user(?:-?name)?\s+)?command/im.exec(text);
@@ -21,7 +21,7 @@ export function hasUserColumn(path: string, text: string, commands: readonly str
     : false;
 }
 
-/** `ann /srv/run` runs a program as ann, or a program named ann. */
+/** `ann /srv/run` could run `/srv/run` as ann, or a program called `ann`. */
 function mayNameUser([user = '', next = '']: readonly string[]): boolean {
   return USER.test(user) && !isProgram(user) && /^[^-]/.test(next);
 }
@@ -31,7 +31,7 @@ function beginsCommand(word: string): boolean {
 }
 
 function isProgram(word: string): boolean {
-  // Some programs carry their version, such as php8.2.
+  // Strip a version suffix, as in php8.2.
   const program = word.replace(/[\d.]+$/, '');
   return STANDS_BEFORE.has(program) || TOOLS.test(program);
 }

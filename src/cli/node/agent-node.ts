@@ -1,4 +1,4 @@
-/** Starts the node of `carillon agent`: it only executes. With an HTTP address it shows its probes and metrics there. */
+/** Starts `carillon agent`, a node that only executes jobs. With an HTTP address, it also serves probes and metrics. */
 import { askPromise } from '../../actors/ask.ts';
 import { systemTurns } from '../../actors/system-turns.ts';
 import { roomCheck } from '../../api/backend/disk-facts.ts';
@@ -21,7 +21,7 @@ const GRACE_MS = 1_000;
 const INSPECT_MS = 2_000;
 const LOOK_MS = 2_000;
 
-/** Null: a signal came before the cluster was found. */
+/** Returns null if a signal arrives before the node has joined a cluster. */
 export async function startAgentNode(
   loaded: Loaded,
   version: string,
@@ -32,7 +32,7 @@ export async function startAgentNode(
   const { plainLog, log, stop, renewal, metrics, onStopProcess } = beginNode('agent', loaded, version, load);
   const { apiToken, certificate } = renewal;
   const probing = { nodeName, apiToken, certificate, log, metrics };
-  // An agent without HTTP does not carry the code of a door.
+  // Load the HTTP server only if it is needed.
   const waiting =
     settings.http === null ? null : await (await import('./waiting-door.ts')).openWaitingDoor(settings.http, probing);
   const onWaiting = (reason: string) => waiting?.say(reason);
@@ -77,7 +77,7 @@ export async function startAgentNode(
   const endPushing = mainMetrics.push(settings, () => mainMetrics.text(), log);
   const lonely = new LonelyNode();
   const look = async () => {
-    // Before the question: a node that stops meanwhile cancels it, and would not end otherwise.
+    // Schedule before awaiting, so that a shutdown in the meantime can cancel the timer and the process can exit.
     looking = clock.after(LOOK_MS, () => void look(), LOOK_MS / 10);
     if (lonely.shouldMove((await leaderCheck(node)).isOk, clock.monotonic())) member.connection.tryOther();
   };
@@ -121,7 +121,7 @@ export async function startAgentNode(
   return { url, address, directory, nats: member.connection.server, ended: stop.asked.then(close) };
 }
 
-/** Nothing starts here unless a leader has answered this node within the lease. */
+/** No job starts on this node unless a leader has responded within the lease. */
 async function leaderCheck({ work }: RunningNode) {
   const outcome = await askPromise(work.executor, { type: 'inspect' }, INSPECT_MS);
   const state = outcome.type === 'answer' && outcome.answer.type === 'state' ? outcome.answer : undefined;

@@ -1,4 +1,7 @@
-/** What `server` and `agent` do alike before their node runs: directory, identity, NATS, and a place in the cluster. */
+/**
+ * Start-up steps shared by `server` and `agent`: open the data directory, load the identity, connect to NATS, and form
+ * or join the cluster.
+ */
 import { resolve } from 'node:path';
 import type { KnownServer } from '../../api/backend/backend.ts';
 import { CodedError } from '../../base/errors.ts';
@@ -34,31 +37,31 @@ export interface Member {
   readonly connection: NatsConnection;
   readonly natsHealth: NatsHealth;
   readonly boots: PeerBoots;
-  /** After the node: leaves the hall and NATS. */
+  /** Leaves discovery and disconnects from NATS. Call it after the node has stopped. */
   close(): Promise<void>;
 }
 
 export interface Joining {
   readonly settings: NodeSettings;
   readonly secrets: Secrets;
-  /** Where NATS is: that of the secrets, or of the peers that are known. */
+  /** The NATS addresses and credentials. */
   readonly door: NatsDoor;
-  /** Null: the operator has a NATS of their own. */
+  /** Null with an external NATS. */
   readonly peers: NatsPeers | null;
-  /** As in `Here`. */
+  /** The address of this server's `nats-server`, announced to other nodes. */
   readonly natsPeer?: string;
-  /** Hears the data directory of a node that has no cluster yet. */
+  /** Called with the data directory if the node has no cluster yet. */
   readonly onFresh?: (directory: string) => void;
   readonly isServer: boolean;
   readonly log: Log;
   readonly metrics: Metrics;
   readonly onStopProcess: StopProcess;
   readonly stopAsked: Promise<void>;
-  /** As in `FormationOptions`. */
+  /** See `FormationOptions`. */
   readonly onWaiting: (reason: string, isAlone: boolean) => void;
 }
 
-/** Null: a signal came while it waited for the others. */
+/** Returns null if a signal arrives while waiting for other nodes. */
 export async function joinAsMember(joining: Joining): Promise<Member | null> {
   const { settings, secrets, door, peers, natsPeer, log, isServer, metrics, stopAsked, onStopProcess } = joining;
   const { onWaiting, onFresh = () => {} } = joining;
@@ -113,7 +116,8 @@ export async function joinAsMember(joining: Joining): Promise<Member | null> {
       signal: stopping.signal,
       onWaiting,
       onMustStop: (error) => onStopProcess(error, 'presence'),
-      // Only of lives past their start: a copy that is refused must not cut off the one that runs.
+      // Called only for incarnations that completed start-up, so that a rejected duplicate cannot fence off the running
+      // node.
       onLife: (nodeId, boot) => void boots.hear(nodeId, boot),
     });
     endMoving();
@@ -138,11 +142,14 @@ export async function joinAsMember(joining: Joining): Promise<Member | null> {
   }
 }
 
-/** Where the servers of this cluster have their `nats-server`, those included that this node was never told of. */
+/**
+ * Periodically records the `nats-server` addresses of the cluster's servers, including those missing from this node's
+ * settings.
+ */
 function learnPeers(peers: NatsPeers, presence: Presence, clock: SystemClock): () => void {
   const look = (): void => {
     const fellows = presence.fellowServers;
-    // The newest list of the servers that anybody knows.
+    // Use the newest membership that any server reports.
     const [newest] = [...fellows].sort((left, right) => right.here.membershipIndex - left.here.membershipIndex);
     const { voters = null, learners = [] } = newest?.here ?? {};
     peers.hear(fellows, [...(voters ?? []), ...learners]);
@@ -154,7 +161,7 @@ function learnPeers(peers: NatsPeers, presence: Presence, clock: SystemClock): (
 
 const LEARN_MS = 5_000;
 
-/** Nobody may be heard at the first server of NATS, while the cluster is at another one. */
+/** Rotates through the NATS servers until the cluster is found, in case the first one is partitioned from it. */
 function moveWhileLonely(connection: NatsConnection, clock: SystemClock): () => void {
   const lonely = new LonelyNode();
   const look = (): void => {
@@ -167,7 +174,7 @@ function moveWhileLonely(connection: NatsConnection, clock: SystemClock): () => 
 
 const LONELY_LOOK_MS = 1_000;
 
-/** Servers that were heard a moment ago and belong to no cluster: they can be added to this one. */
+/** Returns recently seen servers that have no cluster and can be added to this one. */
 export function waitingServers({ presence }: Pick<Member, 'presence'>, nowMs: number): readonly KnownServer[] {
   return presence.peers
     .heardWithin(WAITING_HEARD_MS, nowMs)
@@ -181,7 +188,7 @@ export function heardName({ presence }: Pick<Member, 'presence'>, node: string):
   return node === nodeId ? nodeName : presence.peers.get(node)?.here.name;
 }
 
-/** The address of NATS where not even the own words come back from there. */
+/** Returns the IDs of recently seen nodes, or the NATS address if not even this node's own announcements come back. */
 export function heardNodes(
   { presence, way }: Pick<Member, 'presence' | 'way'>,
   nowMs: number,
@@ -191,17 +198,17 @@ export function heardNodes(
   return new Set([presence.identity.nodeId, ...others]);
 }
 
-/** For people. */
+/** For display. */
 export function addressOf({ door }: Pick<NatsWay, 'door'>): string {
   return door.servers.join(', ');
 }
 
-/** Servers speak each two seconds. */
+/** Servers announce themselves every two seconds. */
 const SERVER_HEARD_MS = 3_500;
-/** Those that wait speak four times a second. */
+/** Waiting servers announce themselves four times a second. */
 const WAITING_HEARD_MS = 3_000;
 
-/** Two nodes of one name, or two clusters: an operator must act. */
+/** Fails on conflicts that need an operator, such as a duplicate node name or a second cluster. */
 export function presenceCheck({ presence }: Pick<Member, 'presence'>) {
   const conflicts = presence.conflicts();
   return { name: 'presence', isOk: conflicts.length === 0, detail: conflicts.join('; ') };

@@ -1,4 +1,4 @@
-/** What servers and agents of a cluster have in common. */
+/** Types and start-up code shared by servers and agents. */
 import { createPinoLog } from '../../base/pino-log.ts';
 import { createPromMetrics } from '../../base/prom-metrics.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
@@ -8,21 +8,21 @@ import { nodeConfig, stopProcessWith } from './node-parts.ts';
 import { type Loaded, Renewal } from './renewal.ts';
 
 export interface ClusterNode {
-  /** '' without HTTP. */
+  /** Empty without HTTP. */
   readonly url: string;
-  /** `host:port` where others reach its HTTP; '' without. */
+  /** The advertised HTTP `host:port`; empty without HTTP. */
   readonly address: string;
   readonly directory: string;
-  /** `host:port` of the NATS server that it had reached when it was up; undefined: NATS was away just then. */
+  /** The NATS server (`host:port`) connected at start-up; undefined if disconnected at that moment. */
   readonly nats: string | undefined;
   /** Resolves when the node has stopped after a signal. */
   readonly ended: Promise<void>;
 }
 
-/** What the start of either begins with: a line in the log, and ears for signals. */
+/** Sets up logging, signal handling, configuration reload and metrics. */
 export function beginNode(kind: 'server' | 'agent', loaded: Loaded, version: string, load: () => Promise<Loaded>) {
   const { settings, secrets } = loaded;
-  // The node puts its name to its lines by itself.
+  // The node adds its own name to log lines.
   const plainLog = createPinoLog({ level: settings.logLevel });
   const log = plainLog.with({ node: settings.nodeName });
   log.info(`${kind} starts`, { version, cluster: settings.cluster, pid: process.pid });
@@ -34,7 +34,7 @@ export function beginNode(kind: 'server' | 'agent', loaded: Loaded, version: str
   return { plainLog, log, stop, renewal, metrics, onStopProcess: stopProcessWith(log) };
 }
 
-/** What servers and agents start with alike. */
+/** The node configuration common to servers and agents. */
 export function clusterConfig(
   settings: Omit<ServerSettings, 'http'>,
   { identity, formation }: Pick<Member, 'identity' | 'formation'>,

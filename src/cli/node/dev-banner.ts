@@ -7,7 +7,7 @@ import { URL_DEFAULT } from '../commands/shown-address.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
 import type { DevNode } from './dev-node.ts';
 
-/** What `dev` prints once it is up: where it is and what to try next. `command` starts this program. */
+/** The start-up banner of `carillon dev`: addresses and commands to try. `command` is how to invoke this program. */
 export function describeStart(
   settings: Pick<ServerSettings, 'nodeName' | 'cluster' | 'apiTokenFile'>,
   node: Omit<DevNode, 'ended'>,
@@ -55,7 +55,7 @@ function tokenHeader(apiTokenFile: string): string {
 
 const SAMPLE_JOB = 'hello';
 
-/** Asks the node's own HTTP, as anybody would, but within the process: its certificate may be for others' names. */
+/** Calls the node's HTTP API in-process, because its certificate may not be valid for the local address. */
 export type AskItself = (request: {
   readonly method: 'GET' | 'POST';
   readonly url: string;
@@ -63,11 +63,11 @@ export type AskItself = (request: {
   readonly payload?: string;
 }) => Promise<{ readonly statusCode: number; readonly body: string }>;
 
-/** A server on a busy machine answers so for a while. */
+/** Statuses to retry: a server on a busy machine returns them for a while. */
 const SLOW: ReadonlySet<number> = new Set([429, 503, 504]);
 const AGAIN_MS = 100;
 
-/** A job to look at: it fires every second. Not put where the user has a job of that name. */
+/** Creates a sample job that fires every second, unless a job with that name exists. */
 export async function putSampleJob(ask: AskItself, token: string | null): Promise<void> {
   const headers: Record<string, string> = token === null ? {} : { Authorization: `Bearer ${token}` };
   const insist: AskItself = async (request) => {
@@ -82,7 +82,7 @@ export async function putSampleJob(ask: AskItself, token: string | null): Promis
     const payload = JSON.stringify({
       name: SAMPLE_JOB,
       displayname: 'Says hello every second',
-      // The next full second, where an interval would count a whole one from here.
+      // A cron expression fires at the next full second, sooner than `@every 1s` would.
       schedule: '* * * * * *',
       command: 'echo "hello from $CARILLON_JOB, due at $CARILLON_SCHEDULED_AT"',
       targets: 1,
@@ -94,13 +94,13 @@ export async function putSampleJob(ask: AskItself, token: string | null): Promis
   }
 }
 
-/** The command that starts this program from the user's shell. */
+/** Returns the command that invokes this program from the user's shell. */
 export function ownCommand(program = process.argv[1] ?? '', environment = process.env): string {
   const { PATH = '', npm_command: npmCommand } = environment;
-  // In a package file, `bin/` has the command that starts `dist/main.js`.
+  // In a release archive, the launcher in `bin/` starts `dist/main.js`.
   const launcher = resolve(dirname(program), '../bin/carillon');
   const isPackaged = existsSync(launcher);
-  // npm adds folders to the PATH, which the user's shell lacks.
+  // Under npm, PATH has extra directories that the user's shell lacks.
   const found = npmCommand === undefined ? findProgram('carillon', PATH) : undefined;
   if (found !== undefined && realpathSync(found) === realpathSync(isPackaged ? launcher : program)) return 'carillon';
   return isPackaged ? launcher : 'npx carillon';

@@ -1,4 +1,4 @@
-/** The nats-server that `dev` starts where it finds one: on loopback, with a random port and a token. */
+/** The `nats-server` that `dev` starts if one is installed. It listens on loopback with a random port and token. */
 import type { ChildProcess } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -15,7 +15,7 @@ export interface DevNats {
 
 const LOOK_MS = 20;
 
-/** Null if there is no nats-server, or if it ends at its start: the node works without. */
+/** Returns null if there is no `nats-server` or it fails to start; the node works without it. */
 export async function startDevNats(log: Pick<Log, 'warn'>): Promise<DevNats | null> {
   const binary = findNatsServer();
   if (binary === undefined) return null;
@@ -39,9 +39,9 @@ export async function startDevNats(log: Pick<Log, 'warn'>): Promise<DevNats | nu
   return { url: `nats://${token}@127.0.0.1:${port}`, stop };
 }
 
-/** It writes its ports into a file `nats-server_<pid>.ports` once it listens. */
+/** Waits for `nats-server_<pid>.ports`, which the server writes once it is listening. */
 async function portOf(directory: string, child: ChildProcess): Promise<string | undefined> {
-  // However slow the machine is: it listens in the end, or exits.
+  // No timeout: however slow the machine, the server eventually listens or exits.
   while (child.pid !== undefined && child.exitCode === null && child.signalCode === null) {
     const name = (await readdir(directory)).find((file) => file.endsWith('.ports'));
     const text = name === undefined ? '' : await readFile(join(directory, name), 'utf8');
@@ -52,13 +52,13 @@ async function portOf(directory: string, child: ChildProcess): Promise<string | 
   return undefined;
 }
 
-/** What must not outlive the process, whatever ends it: removed at once when it exits, unless it was removed before. */
+/** A resource that is removed on process exit unless it was cleaned up earlier. */
 export interface Leftover {
-  /** It has been removed in order. */
+  /** Cancels the exit hook after a normal cleanup. */
   forget(): void;
 }
 
-/** Makes the directory, so that there is no moment at which it exists and nobody would remove it. */
+/** Creates the directory and registers its removal synchronously, so that it cannot leak. */
 export function temporaryDirectory(prefix: string): Leftover & { readonly path: string } {
   const path = mkdtempSync(join(tmpdir(), prefix));
   return { path, ...atExit(() => rmSync(path, { recursive: true, force: true, maxRetries: 3, retryDelay: 20 })) };
@@ -69,7 +69,7 @@ function atExit(remove: () => void): Leftover {
     try {
       remove();
     } catch (error) {
-      // The others still have to go.
+      // Do not throw: other exit hooks still have to run.
       process.stderr.write(`carillon dev: ${(error as Error).message}\n`);
     }
   };

@@ -32,16 +32,16 @@ export interface DevNode {
   readonly directory: string;
   readonly isTemporary: boolean;
   readonly version: string;
-  /** From the call to the first answer of the API. */
+  /** Time from start-up to the API's first response. */
   readonly startMs: number;
   /** Resolves when the node has stopped after a signal. */
   readonly ended: Promise<void>;
 }
 
-/** What callers, once the drain is over, have for taking their answers. */
+/** How long clients have to receive their responses after the drain. */
 const GRACE_MS = 1_000;
 
-/** `afterHttp` is called once the API answers, before NATS is waited for. */
+/** Starts `carillon dev`, a single-node cluster. `afterHttp` is called once the API is up, before waiting for NATS. */
 export async function startDevNode(
   loaded: Loaded<ServerSettings>,
   version: string,
@@ -58,9 +58,9 @@ export async function startDevNode(
   const temporary = settings.dataDir === '' ? temporaryDirectory('carillon-dev-') : null;
   const directory = temporary?.path ?? resolve(settings.dataDir);
   const disk = await openSystemDisk(directory);
-  // Comes up beside the node.
+  // Starts concurrently with the node.
   const startingNats = settings.natsUrl === '' ? startDevNats(log) : Promise.resolve(null);
-  // Waited for below, whatever happens to the rest before.
+  // Awaited below; avoid an unhandled rejection until then.
   startingNats.catch(() => {});
   const removeTemporary = async () => {
     if (temporary === null) return;
@@ -135,7 +135,7 @@ async function startOn(disk: Disk, startingNats: Promise<DevNats | null>, starti
   const close = async () => {
     service?.setReady(false);
     await starting.stop.drain(node);
-    // Those who wait for a run have what it came to only now.
+    // Close after the drain, so that clients waiting for a run get its result.
     await Promise.all([service?.stop(GRACE_MS), http.close(GRACE_MS)]);
     await endRefreshing();
     await node.stop();
@@ -144,35 +144,35 @@ async function startOn(disk: Disk, startingNats: Promise<DevNats | null>, starti
   return { url, natsUrl, close };
 }
 
-/** `url`: of the nats-server that `dev` has started, since the settings name none. Null: there is none either. */
+/** Returns the configured NATS, or else the one at `url` that `dev` started, or null. */
 function natsDoor({ secrets }: Starting, url: string | undefined): NatsDoor | null {
   if (secrets.nats.servers.length > 0) return secrets.nats;
   return url === undefined ? null : parseNatsAddress(url);
 }
 
 async function openNatsDoor({ settings, version }: Starting, context: ApiContext, door: NatsDoor) {
-  // Loaded now, so that HTTP and the first fire need not wait for it.
+  // Loaded late, so that it does not delay HTTP or the first run.
   const { startNatsService } = await import('../../api/doors/nats-service.ts');
   const { cluster, nodeName } = settings;
   const service = startNatsService({ context, cluster, nodeName, version, door });
-  // A NATS that is away is no reason not to start: the door opens when it is there.
+  // Start even if NATS is unreachable; the service connects when it can.
   service.connected.catch(() => {});
   return service;
 }
 
 const LOOK_MS = 10;
-/** A busy machine needs its time for the start rather than for looks at it. */
+/** Polling backs off, to leave a busy machine time for the start-up itself. */
 const LOOK_MS_MAX = 250;
 
-/** Said by a server that is slow, and not by one that has failed. */
+/** Transient errors from a slow server. */
 const PASSING: ReadonlySet<ErrorCode> = new Set(['deadline', 'overloaded', 'mailbox-full', 'no-leader', 'not-leader']);
 
-/** On a nearly full disk the feature level does not rise, and no row names executors: so many looks take about 2 s. */
+/** About 2 s. On a nearly full disk the feature level is not raised, so the executors would never be recorded. */
 const EXECUTOR_LOOKS_MAX = 32;
 
 /**
- * A cluster of one elects itself at once, and knows this life of its node soon after: only then a run finds a node. A new cluster
- * learns the node's executors a moment later still, when its feature level has risen.
+ * Waits until the node can run jobs: it has elected itself and registered this incarnation. A new cluster records the
+ * node's executors slightly later, after raising its feature level.
  */
 export async function untilItCanRun(
   backend: Pick<ServerBackend, 'health' | 'members'>,

@@ -1,21 +1,24 @@
-/** Signals that ask the node to stop: the first one to drain and stop, the second one to stop at once. */
+/** Shutdown signals: the first drains the node and stops it gracefully, the second exits immediately. */
 import { endWithCode } from '../../base/system-native-work.ts';
 import type { Log } from '../../base/telemetry.ts';
 import { formatDuration } from '../../jobs/duration.ts';
 import type { RunningNode } from '../../node/node.ts';
 
-/** What a stop takes at most beyond the drain and the grace of what still runs then. */
+/** Time allowed for shutdown beyond the drain timeout and the jobs' grace period. */
 const STOP_MS = 10_000;
-/** A terminal's Ctrl-C reaches the node and npm, which hands it on: nobody presses twice so quickly. */
+/**
+ * Under npm, one Ctrl-C arrives twice: from the terminal and forwarded by npm. Signals this close together count as
+ * one.
+ */
 const SAME_MS = 300;
 
 export class StopSignals {
   readonly #drainMs: number;
   readonly #log: Log;
   #overdue: NodeJS.Timeout | null = null;
-  /** By TERM services are restarted; INT is Ctrl-C, by which somebody wants an end of it all. */
+  /** SIGTERM may be a service restart; SIGINT (Ctrl-C) means stop everything. */
   #isRestart = false;
-  /** Resolves at the first signal. One that comes during the start is kept until there is something to stop. */
+  /** Resolves on the first signal, even if it arrives during start-up. */
   readonly asked: Promise<void>;
 
   constructor(drainMs: number, log: Log) {
@@ -38,7 +41,7 @@ export class StopSignals {
     });
   }
 
-  /** Drains the node; the time in which it must stop grows by the grace of what still runs after that. */
+  /** Drains the node, extending the shutdown deadline by the grace period of any jobs still running. */
   async drain(node: RunningNode): Promise<void> {
     const onEnding = (graceMs: number): void => {
       const [drained, grace] = [formatDuration(this.#drainMs), formatDuration(graceMs)];

@@ -1,6 +1,6 @@
 /**
- * The certificate with which a node speaks HTTPS. The node reads its files again and again, since those who renew them, people
- * and programs alike, tell nobody. While new files are broken, the node goes on with the old certificate.
+ * The node's HTTPS certificate. Its files are polled, because renewals are not signalled. While the new files are
+ * invalid, the old certificate stays in use.
  */
 import { X509Certificate } from 'node:crypto';
 import type { CertificatePair, DoorCertificate } from '../../api/doors/fastify-https.ts';
@@ -11,7 +11,7 @@ import { type CertificateSettings, readCertificate, SecretFiles } from './secret
 
 const LOOK_MS = 10_000;
 const DAY_MS = 86_400_000;
-/** People have so long to renew it, or a fifth of its life if that is less: some live for a day. */
+/** Warn this long before expiry, or at a fifth of the certificate's lifetime if that is shorter. */
 const WARN_MS = 14 * DAY_MS;
 const WARN_SHARE = 1 / 5;
 
@@ -40,7 +40,7 @@ export class HttpCertificate implements DoorCertificate {
     this.#doors.push(use);
   }
 
-  /** For the life of the node. */
+  /** Polls for as long as the node runs. */
   watch(metrics: Metrics): void {
     this.#tellAge(metrics);
     this.#clock.after(
@@ -52,7 +52,7 @@ export class HttpCertificate implements DoorCertificate {
     );
   }
 
-  /** Takes what the files hold now. */
+  /** Reloads the certificate from its files. */
   async look(): Promise<void> {
     const files = new SecretFiles();
     const pair = await readCertificate(files, this.#settings);
@@ -69,7 +69,9 @@ export class HttpCertificate implements DoorCertificate {
     this.#log.info('HTTPS has a new certificate', { until: new Date(validTo).toISOString() });
   }
 
-  /** Once, and not at the first look: who renews two files writes one after the other. */
+  /**
+   * Logs an error once, and only when two polls in a row see it: a renewal writes the two files one after the other.
+   */
   #tellFaults(faults: string): void {
     const isNew = faults !== this.#faults;
     this.#faults = faults;

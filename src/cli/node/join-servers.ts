@@ -1,6 +1,6 @@
 /**
- * Who is at the addresses of `--join`, as the `nats-server` there says. Asked until each has answered: a cluster is founded only with
- * a server that is named there, and a person must hear why one does not answer.
+ * Identifies the servers at the `--join` addresses by querying each `nats-server` until it responds. A new cluster
+ * forms only with one of these servers. Connection errors are kept for the operator.
  */
 
 import { createSocket } from 'node:dgram';
@@ -23,7 +23,7 @@ export class JoinedServers {
   readonly #settings: Pick<NodeSettings, 'join' | 'nodeName' | 'cluster'>;
   readonly #door: NatsDoor;
   readonly #ending = new AbortController();
-  /** By address. */
+  /** Keyed by address. */
   readonly #names = new Map<string, string>();
   readonly #troubles = new Map<string, string>();
 
@@ -67,8 +67,8 @@ export class JoinedServers {
 }
 
 /**
- * Where other machines find this one: the address from which it speaks to those that it joins. The first server joins itself, and the
- * others know it by the same name.
+ * Returns the address at which other machines reach this one: its source address towards the `--join` hosts. The first
+ * server joins itself, so it uses the name given there.
  */
 export async function ownHost({ join }: Pick<NodeSettings, 'join'>): Promise<string> {
   const hosts = join.map((address) => partsOf(address)[0]);
@@ -79,7 +79,7 @@ export async function ownHost({ join }: Pick<NodeSettings, 'join'>): Promise<str
   return hosts.find((host) => !isLoopbackHost(host)) ?? hostname();
 }
 
-/** The system chooses it without a packet. */
+/** Connecting a UDP socket selects the source address without sending a packet. */
 async function addressTowards(host: string): Promise<string> {
   const late = pause(LOOKUP_MS, undefined, { ref: false }).then(() =>
     Promise.reject(new Error('no name server answers')),

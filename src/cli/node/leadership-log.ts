@@ -1,17 +1,17 @@
-/** Tells the operator who leads, by name; and while nobody does for long, that nothing fires and why. */
+/** Logs leader changes, and warns with the reason while there is no leader for a long time. */
 import type { HealthView } from '../../api/backend/backend.ts';
 import { whyNoLeader } from '../../api/backend/disk-facts.ts';
 import type { Log } from '../../base/telemetry.ts';
 
-/** Longer than any election that comes to something. */
+/** Longer than any successful election. */
 const FIRST_MS = 5_000;
 const AGAIN_MS = 60_000;
 
 export class LeadershipLog {
   readonly #log: Log;
-  /** Whom the log has named last, and its term. */
+  /** The last logged leader and term. */
   #told = '';
-  /** Since when there is no leader, and when to say so. */
+  /** When the leader was lost, and when to warn next. */
   #gap: { readonly sinceMs: number; warnAtMs: number } | null = null;
 
   constructor(log: Log) {
@@ -23,7 +23,7 @@ export class LeadershipLog {
     if (leader === null) return this.#miss(checks, nowMs);
     this.#gap = null;
     const leads = `${leader.node} ${term}`;
-    // In a new cluster names are known a moment later than ids.
+    // In a new cluster, names become known slightly later than IDs.
     if (leads === this.#told || leader.name === leader.node) return;
     this.#told = leads;
     this.#log.info(`${leader.name} leads`, { term });

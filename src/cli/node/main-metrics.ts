@@ -1,4 +1,4 @@
-/** The metrics of the main thread. What only a look shows is measured when somebody reads them. */
+/** The main thread's metrics. Sampled gauges are refreshed on each scrape. */
 import type { StateMetrics } from '../../api/backend/state-metrics.ts';
 import type { PromMetrics } from '../../base/prom-metrics.ts';
 import { pushMetrics, type StatsdTarget } from '../../base/statsd-push.ts';
@@ -26,14 +26,14 @@ export class MainMetrics {
     metrics.gauge('carillon_cluster_info', 1, { cluster_name: cluster, kind });
   }
 
-  /** Once the node runs; `state` on servers. */
+  /** Call once the node is running. Only servers pass `state`. */
   begin(node: RunningNode, state?: StateMetrics): void {
     this.#node = node;
     this.#size.look();
     this.#state = state;
   }
 
-  /** Gives what ends it; `read`: the text of all threads. */
+  /** Starts pushing to StatsD and returns a function that stops it. `read` returns the metrics of all threads. */
   push(settings: PushSettings, read: () => Promise<string>, log: Log): () => Promise<void> {
     const { nodeName: node, dkronMetrics: hasDkronNames, statsd, dogStatsd, dogStatsdTags } = settings;
     const targets: StatsdTarget[] = [];
@@ -42,12 +42,12 @@ export class MainMetrics {
     return targets.length === 0 ? async () => {} : pushMetrics({ targets, read, metrics: this.#metrics, log });
   }
 
-  /** Prometheus text. */
+  /** Returns the Prometheus text format. */
   async text(): Promise<string> {
     this.#size.look();
     this.#node?.system.sample();
     reportLoopDelay(this.#metrics, 'main');
-    // A state that cannot be read ends the node elsewhere; until then the last values stay.
+    // A state read error stops the node elsewhere; until then, keep the last values.
     await this.#state?.refresh().catch(() => {});
     return this.#metrics.text();
   }

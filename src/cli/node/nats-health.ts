@@ -1,26 +1,26 @@
-/** What is wrong between this node and NATS, in words: which connection has none and why, or whose frames are refused. */
+/** The NATS health check: reports failed connections and recently rejected frames. */
 import type { Check } from '../../api/health-checks.ts';
 
-/** Nodes speak every few seconds. */
+/** Nodes send every few seconds, so an ongoing problem recurs within this time. */
 const REFUSED_MS = 15_000;
 
 export class NatsHealth {
-  /** By the purpose of the connection. */
+  /** Keyed by the connection's purpose. */
   readonly #problems = new Map<string, string>();
   #refused: { readonly why: string; readonly atMs: number } | null = null;
 
-  /** Null: the connection is there again. */
+  /** A null `problem` means reconnected. */
   hearProblem(purpose: string, problem: string | null): void {
     if (problem === null) this.#problems.delete(purpose);
     else this.#problems.set(purpose, problem);
   }
 
-  /** Why the connection of this purpose is away; undefined: it is not. */
+  /** Returns why the connection is down, or undefined if it is up. */
   problemOf(purpose: string): string | undefined {
     return this.#problems.get(purpose);
   }
 
-  /** `nowMs`: monotonic. */
+  /** `nowMs` is monotonic. */
   hearRefused(why: string, nowMs: number): void {
     this.#refused = { why, atMs: nowMs };
   }

@@ -1,6 +1,6 @@
 /**
- * Where the servers of the cluster have their `nats-server`, as they say themselves. A node keeps the list in its data directory, since
- * `--nats-peers` names the machines of the first day, and none of them may be left.
+ * The `nats-server` addresses that the cluster's servers announce. They are persisted in the data directory, because
+ * all the machines in `--nats-peers` may since have been replaced.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
@@ -16,7 +16,7 @@ const FILE = 'nats-peers.json';
 export class NatsPeers {
   readonly #file: string;
   readonly #given: readonly string[];
-  /** By the nodeId of their server. */
+  /** Keyed by the server's node ID. */
   #heard: Readonly<Record<string, string>>;
   #stored: string;
 
@@ -29,12 +29,12 @@ export class NatsPeers {
     this.#stored = JSON.stringify(this.#heard);
   }
 
-  /** `host:port` of each, those of today first. */
+  /** Each peer's `host:port`, announced addresses first. */
   get addresses(): readonly string[] {
     return [...new Set([...Object.values(this.#heard), ...this.#given])];
   }
 
-  /** `servers`: nodeIds of those that vote or learn now; others are forgotten. */
+  /** Records announced addresses, and forgets nodes that are not in `servers` (the current voters and learners). */
   hear(fellows: readonly Peer[], servers: readonly string[]): void {
     const known = { ...this.#heard };
     for (const { nodeId, here } of fellows) if (here.natsPeer !== undefined) known[nodeId] = here.natsPeer;
@@ -46,31 +46,33 @@ export class NatsPeers {
       writeFileSync(this.#file, text);
       this.#stored = text;
     } catch {
-      // Only the next start needs the file. The disk may be full for now, and the node hears the same again.
+      // Only the next start needs the file, and the next update retries the write.
     }
   }
 }
 
-/** Null: the operator has a NATS of their own. */
+/** Returns null with an external NATS. */
 export function openPeers({ dataDir, natsPeers }: Pick<NodeSettings, 'dataDir' | 'natsPeers'>): NatsPeers | null {
   return natsPeers.length === 0 ? null : new NatsPeers(dataDir, natsPeers);
 }
 
-/** A server goes to the `nats-server` beside it first: a broken way to another machine costs no leader its office then. */
+/**
+ * A server prefers its local `nats-server`, so that a broken link to another machine does not cost it the leadership.
+ */
 export function doorThrough(door: NatsDoor, peers: NatsPeers | null, ownPort?: number): NatsDoor {
   if (peers === null) return door;
   const own = ownPort === undefined ? [] : [`127.0.0.1:${ownPort}`];
   return { ...door, servers: [...new Set([...own, ...peers.addresses])] };
 }
 
-/** Where other machines find the `nats-server` of this one. `given`: the setting `nats-peers`. */
+/** Returns the address at which other machines reach the local `nats-server`. `given` is the `nats-peers` setting. */
 export function ownPeerAddress(port: number, given: readonly string[], advertised: string | undefined): string {
   const isOneMachine = given.every((peer) => isLoopbackHost(peer.slice(0, peer.lastIndexOf(':'))));
   const host = isOneMachine ? '127.0.0.1' : (advertised ?? hostname());
   return `${host.includes(':') ? `[${host}]` : host}:${port}`;
 }
 
-/** What is not there, or cannot be read, is heard again. */
+/** A missing or corrupt file is ignored: the addresses are announced again. */
 function read(file: string): Readonly<Record<string, string>> {
   try {
     const known: unknown = JSON.parse(readFileSync(file, 'utf8'));

@@ -1,4 +1,4 @@
-/** `carillon dev`, one node with everything in it; `carillon server` and `carillon agent`, the nodes of a cluster over NATS. */
+/** The commands that start a node: `carillon dev`, `carillon server` and `carillon agent`. */
 import { isatty } from 'node:tty';
 import { Command } from 'commander';
 import { CodedError } from '../../base/errors.ts';
@@ -95,8 +95,8 @@ function nodeCommand(
 }
 
 /**
- * Why a node does not start. Who sits at a terminal gets a sentence; a collector of logs gets a line like all others, with
- * time, level and code. Mistakes in the settings are for whoever has just written them.
+ * Reports a start-up failure: as plain text on a terminal, for `dev` and for invalid settings, otherwise as a
+ * structured log line.
  */
 async function tellWhy(kind: NodeCommand, { code, message }: CodedError): Promise<void> {
   if (kind === 'dev' || code === 'settings' || isatty(STDERR))
@@ -108,7 +108,7 @@ async function tellWhy(kind: NodeCommand, { code, message }: CodedError): Promis
 
 const STDERR = 2;
 
-/** Other threads read them for their logs. */
+/** Other threads configure their loggers from these variables. */
 function tellThreads({ logLevel, nodeName }: Pick<NodeSettings, 'logLevel' | 'nodeName'>): void {
   process.env['CARILLON_LOG_LEVEL'] = logLevel;
   process.env['CARILLON_NODE_NAME'] = nodeName;
@@ -126,9 +126,9 @@ async function untilEnded(
   await node.ended;
 }
 
-/** Shows what a node says of its start. Where nobody can read it, since the disk is full or the reader gone, it is lost. */
+/** Prints a start-up banner, ignoring write errors such as a full disk or a closed pipe. */
 export function showStart(text: string): void {
-  // Else the error, which comes later, would end the node.
+  // An unhandled asynchronous write error would crash the node.
   process.stdout.on('error', () => {});
   process.stdout.write(text);
 }

@@ -1,4 +1,4 @@
-/** The executors of a node: Carillon's own, and the programs that `--executors-dir` describes. */
+/** Creates a node's executors: the built-in ones, and custom ones from `--executors-dir`. */
 import { randomUUID } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -22,9 +22,9 @@ import type { NodeSettings } from '../settings/table.ts';
 
 export interface NodeExecutors {
   readonly executors: ReadonlyMap<string, Executor>;
-  /** Names of those that can work now. */
+  /** Returns the names of the executors that are currently usable. */
   readonly executorsHere: () => readonly string[];
-  /** What jobs can say to the programs. */
+  /** The options that each custom executor accepts. */
   readonly programs: ReadonlyMap<string, ExecutorKind>;
 }
 
@@ -42,9 +42,9 @@ type ExecutorSettings = Pick<
   | 'minFreeMib'
 >;
 
-/** Ahead of all jobs: no beat and no tick waits for a processor behind user work. */
+/** Higher priority than any job, so that heartbeats and timers never wait for a CPU behind user work. */
 const NODE_NICENESS = -10;
-/** The machine is asked again so much later. */
+/** How long executor availability is cached. */
 const LOOK_MS = 5_000;
 
 export function makeExecutors(settings: ExecutorSettings, version: string, log: Log, directory: string): NodeExecutors {
@@ -73,7 +73,7 @@ export function makeExecutors(settings: ExecutorSettings, version: string, log: 
   own.set('kubernetes', new RemoteWorkExecutor({ clients, remove: removeByClient(clients), livesElsewhere: true }));
   const executors = new Map<string, Executor>([
     ...Object.keys(EXECUTORS)
-      // Programs do that work, each an agent of its own.
+      // Worker jobs run in external workers, each of which acts as its own agent.
       .filter((name) => name !== 'worker')
       .map((name) => [name, own.get(name) ?? clients] as const),
     ...[...programs.keys()].map((name) => [name, shell] as const),
@@ -92,11 +92,11 @@ function canWork(name: string, program: Program | undefined, { functionsDir }: E
   if (name === 'function') return functionsDir !== '';
   const { needs = [], sameAs = name } = kindOf(name) ?? {};
   if (sameAs === 'container') return findEngine(process.env) !== undefined;
-  // Clients lie in this package too.
+  // Client libraries may also be installed with this package.
   return needs.every((name) => isInstalled(name, fileURLToPath(import.meta.url)));
 }
 
-/** Each heartbeat may ask. */
+/** Caches a result, because every heartbeat may request it. */
 function lookingAgain<Found>(look: () => Found): () => Found {
   let known: { readonly found: Found; readonly atMs: number } | null = null;
   return () => {

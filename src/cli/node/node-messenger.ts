@@ -1,4 +1,4 @@
-/** The messenger of a server, with all that it reaches the world by. */
+/** Wires a server's notification sender to email, HTTP and NATS. */
 import type { NatsConnection } from 'nats';
 import { SystemClock } from '../../base/system-clock.ts';
 import type { Log } from '../../base/telemetry.ts';
@@ -15,11 +15,11 @@ export interface NodeMessengerOptions {
   readonly renewal: Renewal;
   readonly nodeName: string;
   readonly cluster: string;
-  /** Where others reach its HTTP: links lead there if no setting says another place. */
+  /** The advertised HTTP address, used in links unless `public-url` is set. */
   readonly address: string;
   readonly zones: Zones;
   readonly log: Log;
-  /** Null: the server knows no NATS. */
+  /** Resolves to null if the server has no NATS. */
   readonly findNats: () => Promise<NatsDoor | null>;
 }
 
@@ -56,14 +56,13 @@ export function startMessenger({ renewal, nodeName, cluster, address, zones, log
   };
 }
 
-/** Its connection is opened for the first event. */
+/** Connects on the first event. */
 interface EventPublisher {
-  /** Resolves once the server of NATS has it. */
+  /** Resolves once the NATS server has received the event. */
   publish(subject: string, payload: string, signal: AbortSignal): Promise<void>;
   close(): Promise<void>;
 }
 
-/** `findDoor`: null where the node knows no NATS. */
 function eventPublisher(findDoor: () => Promise<NatsDoor | null>, name: string): EventPublisher {
   const closing = new AbortController();
   let connecting: Promise<NatsConnection> | null = null;
@@ -86,13 +85,13 @@ function eventPublisher(findDoor: () => Promise<NatsDoor | null>, name: string):
         throw error;
       });
       const connection = await connecting;
-      // While NATS is away the client would keep it, and the courier send it again.
+      // While disconnected, the client would buffer the event and the dispatcher's retry would duplicate it.
       if (signal.aborted || connection.info === undefined) throw new Error('NATS is away');
       connection.publish(subject, payload);
       await connection.flush();
     },
     async close() {
-      // A dial that this ends may never settle.
+      // An aborted connection attempt may never settle, so do not await it.
       closing.abort();
       await connected?.close();
     },

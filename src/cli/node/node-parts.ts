@@ -1,4 +1,4 @@
-/** What `dev`, `server` and `agent` make alike around a node. */
+/** Start-up helpers shared by `dev`, `server` and `agent`. */
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -17,23 +17,23 @@ export type StopProcess = (error: unknown, actor: string) => void;
 
 const FACTS_MS = 1_000;
 
-/** For actors whose failure must not be survived: a clear line and the exit code of its kind. */
+/** Returns the handler for fatal actor errors, which logs the error and exits with the matching code. */
 export function stopProcessWith(log: Log): StopProcess {
   return (error, actor) => {
     const code = error instanceof CodedError ? error.code : 'internal';
-    // What an operator can act on says all in its words; for a fault of ours the place is what counts.
+    // Only bugs need a stack trace; for other errors the message is enough.
     const stack = code === 'internal' && error instanceof Error ? { stack: stackOf(error) } : {};
     log.error(`${actor} failed, the node stops: ${messageOf(error)}`, { code, ...stack });
     endWithCode(NODE_EXIT_CODES[code] ?? 1);
   };
 }
 
-/** A new random id. */
+/** Returns a new random ID. */
 export function mint(): string {
   return randomBytes(16).toString('hex');
 }
 
-/** Of this start of the machine. Where the system does not say it, each start of the node counts as one. */
+/** Returns the machine's boot ID. If there is none, every node start is treated as a reboot. */
 function machineBoot(): string {
   try {
     return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
@@ -42,7 +42,7 @@ function machineBoot(): string {
   }
 }
 
-/** What every node starts with, whatever its command. */
+/** The configuration common to all nodes. */
 export function nodeConfig(settings: Omit<ServerSettings, 'http'>, version: string) {
   const { nodeName, cluster, tags, slots, defaultZone, defaultTargets, keepFiresMs, otelEndpoint } = settings;
   const minFreeBytes = settings.minFreeMib * 2 ** 20;
@@ -60,15 +60,15 @@ export function nodeConfig(settings: Omit<ServerSettings, 'http'>, version: stri
   };
 }
 
-/** The address of a node's HTTP, before the node is there to listen on it. */
+/** An HTTP address reserved before the node starts listening. */
 export interface TakenAddress extends HttpAddress {
-  /** To be called right before somebody listens there. */
+  /** Call immediately before listening on the address. */
   release(): void;
 }
 
 /**
- * Asked first: a start that fails on its port must not have formed a cluster before. For port 0 a free one is found and
- * kept, since a node says where it is before it listens.
+ * Checks the port first, so that a start that fails on it has not already formed a cluster. For port 0, reserves a free
+ * port, because a node advertises its address before it listens.
  */
 export function takeAddress({ host, port }: HttpAddress): Promise<TakenAddress> {
   return new Promise((resolve, reject) => {
@@ -90,7 +90,7 @@ export function takeAddress({ host, port }: HttpAddress): Promise<TakenAddress> 
   });
 }
 
-/** What members show. Nobody can ask "all addresses of this machine", but others mostly find it by its name. */
+/** Returns the address shown in the member list. A wildcard address is replaced by the host name. */
 export function advertisedAddress(
   { advertise }: Pick<NodeSettings, 'advertise'>,
   { host, port }: HttpAddress,
@@ -106,7 +106,9 @@ function addressText({ host, port }: HttpAddress): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** At once, and then again and again. Ends with the promise that it returns: the state must not be closed under a reading. */
+/**
+ * Refreshes the backend's cached facts now and periodically. Await the returned stop function before closing the state.
+ */
 export function keepFactsFresh(backend: ServerBackend, onStopProcess: StopProcess): () => Promise<void> {
   const clock = new SystemClock();
   let reading: Promise<void> | null = null;

@@ -1,6 +1,6 @@
 /**
- * Settings of the `nats-server` beside a server, and how nodes get in. All passwords come from the cluster key. While the key is
- * changed, a node knows two: it uses its own, and lets others in with either.
+ * Configuration and permissions for the `nats-server` that a server manages. All passwords are derived from the cluster
+ * key. During key rotation, a node connects with its own key and accepts both.
  */
 import { isLoopbackHost } from '../../api/doors/http-guard.ts';
 import type { NatsDoor } from '../../cluster/nats-door.ts';
@@ -9,7 +9,7 @@ import { account, publisherLogin } from '../nats-logins.ts';
 import type { NodeSettings } from '../settings/table.ts';
 import type { Secrets } from './secrets.ts';
 
-/** Routes listen so far above clients, as 6222 above 4222. */
+/** Offset of the route port from the client port, as 6222 is from 4222. */
 const ROUTE_PORTS = 2_000;
 
 export type PeerSettings = Pick<
@@ -17,12 +17,15 @@ export type PeerSettings = Pick<
   'natsPeers' | 'natsPublishers' | 'nodeName' | 'cluster' | 'natsTlsCa' | 'natsTlsCert' | 'natsTlsKey'
 >;
 
-/** How a node gets in. */
+/** Returns the addresses and credentials with which a node connects. */
 export function peerDoor(peers: readonly string[], clusterKey: Uint8Array): NatsDoor {
   return { servers: peers, ...account('node', clusterKey) };
 }
 
-/** Text for the `nats-server` that listens on `port`. `apiToken`: lets clients in; null: none. `life`: random, of this process. */
+/**
+ * Renders the configuration file. `apiToken` is the client password (null: no client login). `instanceId` is random per
+ * process.
+ */
 export function natsConfig(
   settings: PeerSettings,
   { clusterKey, otherClusterKey }: Pick<Secrets, 'clusterKey' | 'otherClusterKey'>,
@@ -32,7 +35,7 @@ export function natsConfig(
 ): string {
   const { natsPeers, natsPublishers, nodeName, cluster, natsTlsCa, natsTlsCert, natsTlsKey } = settings;
   const clusterKeys = otherClusterKey === undefined ? [clusterKey] : [clusterKey, otherClusterKey];
-  // A NATS server lets routes in by one password, so it is the one that dials which tries both.
+  // A NATS server accepts only one route password, so the connecting side tries both keys.
   const routes = clusterKeys.flatMap((key) => {
     const { user, password } = account('route', key);
     return natsPeers.map((peer) => {
@@ -52,12 +55,12 @@ export function natsConfig(
     }),
   );
   const authorization = account('route', clusterKey);
-  // NATS reads JSON as configuration.
+  // NATS accepts JSON as configuration.
   return JSON.stringify({
-    // Two servers of one name would never hear of each other, and so never say what is wrong.
+    // NATS servers with the same name do not connect, which would hide a duplicate node name.
     server_name: `${nodeName}.${life}`,
     listen: `${host}:${port}`,
-    // Calls of clients go to a machine that has died until NATS notices.
+    // Detect dead machines quickly: NATS keeps routing requests to them until it does.
     ping_interval: '3s',
     ping_max: 2,
     ...tls,
@@ -66,7 +69,7 @@ export function natsConfig(
   });
 }
 
-/** The node beside which a `nats-server` of this name runs. */
+/** Returns the name of the node that manages this `nats-server`. */
 export function ownerOf(serverName: string): string {
   return serverName.replace(/\..*$/s, '');
 }
@@ -77,7 +80,7 @@ const NODE_TOKENS: Readonly<Record<Channel | 'unheard', true>> = {
   ...{ leader: true, forward: true, report: true, unheard: true },
 };
 const NODE_SUBJECTS = Object.keys(NODE_TOKENS).flatMap((token) => [`carillon.*.${token}`, `carillon.*.${token}.>`]);
-/** Inboxes, and the subjects of NATS itself. */
+/** Inboxes and NATS system subjects. */
 const NATS_SUBJECTS = ['_INBOX.>', '_R_.>', '$SYS.>', '$JS.>'];
 
 /**

@@ -1,6 +1,7 @@
 /**
- * `--nats-peers s1,s2,s3`: each server starts the `nats-server` of its machine, and these find one another by routes. Agents connect to
- * any of them. All credentials come from the cluster key, so that nobody hands out more than that.
+ * Managed NATS (`--join` or `--nats-peers`): each server runs a local `nats-server`, and these form a NATS cluster.
+ * Agents connect to any of them. All credentials are derived from the cluster key, so it is the only secret to
+ * distribute.
  *
  *   server s1 ── nats-server ══ routes ══ nats-server ── server s2
  *                     └── agents, clients
@@ -22,7 +23,9 @@ import { findNatsServer, reloadNatsServer, startNatsServer } from './system-nats
 const RESTART_MS = 1_000;
 const LOOK_MS = 10_000;
 const FAULTS_PER_MINUTE = 6;
-/** The `nats-server` of an earlier start ends within moments, or within seconds on a busy machine. */
+/**
+ * How long to wait for the previous start's `nats-server` to release the port; it can take seconds on a busy machine.
+ */
 const PORT_MS = 15_000;
 const PORT_AGAIN_MS = 200;
 const FILE = 'nats.conf';
@@ -32,14 +35,14 @@ interface PeerNatsOptions {
   readonly peers: NatsPeers;
   readonly settings: PeerSettings & Pick<NodeSettings, 'dataDir' | 'join'>;
   readonly secrets: Pick<Secrets, 'clusterKey' | 'otherClusterKey'>;
-  /** The token that lets clients in now; null: none does. */
+  /** Returns the current API token. Null disables the client login. */
   readonly apiToken: (() => string) | null;
   readonly log: Log;
 }
 
 /**
- * Starts the `nats-server` again as long as this process runs, and has it follow the API token and the files of its certificate.
- * Gives its port. Throws `settings` if there is none to start.
+ * Starts the `nats-server` and returns its port. Restarts it if it exits, and reloads it when the peers, API token or
+ * certificate change. Throws `settings` if it is not installed.
  */
 export async function startPeerNats(options: PeerNatsOptions): Promise<number> {
   const { settings, log } = options;
@@ -54,7 +57,7 @@ export async function startPeerNats(options: PeerNatsOptions): Promise<number> {
   const port = await ownPort(settings);
   let written = await readWanted(options, port);
   await writeFile(file, written.config, { mode: 0o600 });
-  // Whoever is refused by it tries again each second.
+  // Rejected clients retry every second.
   const faults = rateLimited(log, new SystemClock(), FAULTS_PER_MINUTE);
   const start = () => {
     const started = startNatsServer(binary, ['--config', file]);
@@ -76,7 +79,7 @@ export async function startPeerNats(options: PeerNatsOptions): Promise<number> {
     reloadNatsServer(child);
     log.info('nats-server reads its settings again: its peers, the API token or its certificate have changed');
   };
-  // Neither the server nor what looks after it keeps this process alive.
+  // Neither the child nor this timer keeps the process alive.
   const clock = new SystemClock({ unref: true });
   const followLater = (): void => {
     const round = () =>
@@ -92,7 +95,7 @@ export async function startPeerNats(options: PeerNatsOptions): Promise<number> {
 
 interface Wanted {
   readonly config: string;
-  /** All that is in the files which the settings name. */
+  /** The contents of the TLS files, to detect changes. */
   readonly certificate: string;
 }
 
@@ -106,7 +109,7 @@ async function readWanted({ settings, peers, secrets, apiToken }: PeerNatsOption
   };
 }
 
-/** Peers on one machine have ports of their own, and the first free one is for this server. */
+/** Peers on one machine have different ports; this server takes the first free one. */
 async function ownPort({ natsPeers, join: joined }: PeerNatsOptions['settings']): Promise<number> {
   const ports = [...new Set(natsPeers.map((peer) => partsOf(peer)[1]))];
   const isJoining = joined.length > 0;
@@ -120,7 +123,7 @@ async function ownPort({ natsPeers, join: joined }: PeerNatsOptions['settings'])
   throw new CodedError('address-in-use', `${nameOf({ join: joined })}: ${why}`);
 }
 
-/** The setting that has a server bring NATS along. */
+/** Returns the name of the setting that enabled managed NATS. */
 function nameOf({ join: joined }: Pick<NodeSettings, 'join'>): string {
   return joined.length > 0 ? 'join' : 'nats-peers';
 }
@@ -134,7 +137,7 @@ function isFree(port: number): Promise<boolean> {
 }
 
 function tellFaults(text: string, log: Pick<Log, 'warn'>): void {
-  // Peers that are away are named by the node itself.
+  // Skip route errors: the node itself reports unreachable peers.
   for (const [, line] of text.matchAll(/\[(?:ERR|FTL)\] (?!Error trying to connect to route)(.*)/g))
     log.warn(`nats-server: ${line}`);
 }

@@ -1,17 +1,17 @@
 /**
- * The first process of a container inherits all that lose their parents, such as daemons that a job has started. It has to wait for
- * them, or they stay as zombies. Node waits for its own children only, so a shell takes the place of this process, starts the node
- * anew as its child, and passes signals on.
+ * PID 1 in a container inherits orphaned processes, such as daemons started by jobs, and must reap them or they remain
+ * zombies. Node reaps only its own children. So this process replaces itself with a shell, which starts the node as a
+ * child and forwards signals.
  */
 export function leaveProcessOne(): void {
   if (process.pid !== 1) return;
-  // Node has it from 22.15 on.
+  // Available since Node 22.15.
   const { execve } = process as { readonly execve?: (file: string, words: string[], env: NodeJS.ProcessEnv) => void };
   const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
   try {
     execve?.call(process, '/bin/sh', ['sh', '-c', SCRIPT, 'carillon', ...command], process.env);
   } catch {
-    // An image without a shell.
+    // The image has no shell.
   }
   process.stderr.write(ADVICE);
 }
@@ -20,9 +20,9 @@ const ADVICE =
   'carillon: it is the first process of its container, where ended processes of jobs stay as zombies: start it with an init, as docker run --init does, or with Node 22.15 or later and a /bin/sh\n';
 
 /**
- * A terminal sends INT and QUIT to the node as well, so they are not passed on there. A shell gives a child in the background no input
- * unless it comes by another descriptor. `wait` also ends with each signal that is passed on; the last one tells the exit code, if the
- * shell still knows it.
+ * A terminal already sends INT and QUIT to the node, so they are not forwarded there. A background child gets stdin
+ * only through another descriptor. Each forwarded signal interrupts `wait`; the last `wait` yields the exit code if the
+ * shell still has it.
  */
 const SCRIPT = `
 pass() { if [ -n "$node" ]; then kill -"$1" "$node"; else early=$1; fi; }

@@ -1,6 +1,7 @@
 /**
- * SIGHUP: flags, environment and the files that settings name are read anew, and what can change while a node runs does. What
- * cannot be read is logged, and all stays as it was. NATS needs nothing of this: its files are read again at each connection.
+ * Configuration reload on SIGHUP: rereads the settings and the files they refer to, and applies those that can change
+ * at run time. On error, logs it and changes nothing. NATS credentials need no reload, because they are read on every
+ * connection.
  */
 import { isatty } from 'node:tty';
 import { messageOf } from '../../base/errors.ts';
@@ -15,7 +16,7 @@ import type { Secrets } from './secrets.ts';
 export interface Loaded<Read extends NodeSettings = NodeSettings> {
   readonly settings: Read;
   readonly secrets: Secrets;
-  /** Who is told of jobs. */
+  /** The notification configuration. */
   readonly post: Post;
 }
 
@@ -23,8 +24,8 @@ const STDERR = 2;
 let hasComeEarly = false;
 
 /**
- * To be called before the settings are read: by itself the signal would end a node that starts, and systemd takes that for an
- * end that was wanted. A node at a terminal ends with it.
+ * Call before reading the settings. By default SIGHUP would kill a starting node, and systemd would treat that as a
+ * clean exit. On a terminal, the default is kept.
  */
 export function keepEarlySignal(): void {
   if (isatty(STDERR)) return;
@@ -38,14 +39,14 @@ export class Renewal {
   readonly #log: Log;
   readonly #hadTerminal = isatty(STDERR);
   readonly #started: NodeSettings;
-  /** Null: HTTP is not encrypted, as long as the node runs. */
+  /** Null if the node was started without TLS; a reload cannot enable it. */
   readonly certificate: HttpCertificate | null;
   #apiToken: string | null;
   #tellThread: (level: LogLevel) => void = () => {};
   #post: Post;
   #renewPost: (post: Post) => void = () => {};
 
-  /** Hears the signal from now on. */
+  /** Installs the SIGHUP handler. */
   constructor(load: () => Promise<Loaded>, { settings, secrets, post }: Loaded, log: Log) {
     this.#load = load;
     this.#log = log;
@@ -62,17 +63,17 @@ export class Renewal {
     if (hasComeEarly) void this.#renew();
   }
 
-  /** The token that HTTP asks for now; null: it asks for none, as long as the node runs. */
+  /** Returns a getter for the current API token, or null if the node was started without one. */
   get apiToken(): (() => string) | null {
     return this.#apiToken === null ? null : () => this.#apiToken ?? '';
   }
 
-  /** The consensus thread has a log of its own. */
+  /** The consensus thread has its own logger. */
   onLogLevel(tell: (level: LogLevel) => void): void {
     this.#tellThread = tell;
   }
 
-  /** Who is told of jobs now. */
+  /** The current notification configuration. */
   get post(): Post {
     return this.#post;
   }
@@ -113,10 +114,10 @@ export class Renewal {
   }
 }
 
-/** It was closed, and every program ends with its terminal: the node drains before. */
+/** The terminal was closed: drain, then exit by SIGHUP as other programs do. */
 function endWithTerminal(): void {
   process.once('exit', () => {
-    // Node's own last step needs the terminal, and would abort.
+    // Node's normal exit resets the terminal, and would abort without one.
     process.removeAllListeners('SIGHUP');
     process.kill(process.pid, 'SIGHUP');
   });

@@ -1,4 +1,4 @@
-/** Where a node has the key from that encrypts secrets. */
+/** Provides the key that encrypts job secrets. */
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import type { SecretKey } from '../../api/call.ts';
@@ -6,7 +6,7 @@ import { SecretBox } from '../../cluster/secret-box.ts';
 import type { Disk } from '../../store/disk.ts';
 import type { Secrets } from './secrets.ts';
 
-/** Undefined: the node has no cluster key. */
+/** Returns undefined if the node has no cluster key. */
 export function clusterSecrets({ clusterKey, otherClusterKey }: Secrets): SecretKey | undefined {
   if (clusterKey.length === 0) return undefined;
   return {
@@ -17,7 +17,7 @@ export function clusterSecrets({ clusterKey, otherClusterKey }: Secrets): Secret
 
 const FILE = 'secrets.key';
 
-/** `dev` has no cluster key: it makes a key of its own, which lies beside what it encrypts, and says so. */
+/** `dev` has no cluster key, so it generates a key and stores it next to the encrypted data, with a warning. */
 export async function ownSecrets(disk: Disk): Promise<SecretKey> {
   const found = await disk.readFile(FILE);
   const key = found ?? randomBytes(32);

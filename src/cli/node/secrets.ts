@@ -1,6 +1,6 @@
 /**
- * The files that settings name: read at the start, so that a mistake leaves nothing behind. Those for NATS are read again
- * at each connection, those for TLS only then.
+ * Reads and validates the secret files named in the settings. This happens first, so that a mistake fails the start
+ * without side effects. NATS files are read again on every connection.
  */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { type FileHandle, open, realpath, stat } from 'node:fs/promises';
@@ -23,17 +23,17 @@ import { type NodeSettings, SETTINGS, type SettingName } from '../settings/table
 import { peerDoor } from './peer-nats-config.ts';
 
 export interface Secrets {
-  /** Null: HTTP asks for none. */
+  /** Null if HTTP requires no authentication. */
   readonly apiToken: string | null;
-  /** Empty: nodes prove nothing to one another. */
+  /** Empty if nodes do not authenticate each other. */
   readonly clusterKey: Uint8Array;
-  /** Counts beside it while it is changed. */
+  /** Also accepted during key rotation. */
   readonly otherClusterKey?: Uint8Array;
-  /** Without servers for a `dev` that was given none. */
+  /** Has no servers if `dev` was started without a NATS URL. */
   readonly nats: NatsDoor;
-  /** Undefined: HTTP is not encrypted. */
+  /** Undefined without TLS. */
   readonly certificate?: CertificatePair;
-  /** Lines for the log, about files that others can read. */
+  /** Warnings about world-readable files. */
   readonly warnings: readonly string[];
 }
 
@@ -41,7 +41,7 @@ const FILE_BYTES_MAX = 65_536;
 const OTHERS_READ = 0o004;
 const OTHERS_PASS = 0o001;
 
-/** Where there are faults `secrets` is not to be used. Absent settings name no file. */
+/** `secrets` must not be used if there are errors. Absent settings are skipped. */
 export async function checkSecrets(
   settings: Partial<NodeSettings>,
 ): Promise<{ readonly secrets: Secrets; readonly faults: readonly Fault[] }> {
@@ -77,14 +77,14 @@ export async function checkSecrets(
   return { secrets: { ...secrets, ...present({ certificate }) }, faults };
 }
 
-/** Whether the API token follows from the cluster key. */
+/** Whether the API token is derived from the cluster key. */
 export function hasDerivedToken({ apiTokenFile, join = [], insecureNoAuth }: Partial<NodeSettings>): boolean {
   return apiTokenFile === '' && join.length > 0 && insecureNoAuth !== true;
 }
 
 export type CertificateSettings = Partial<Pick<NodeSettings, 'httpTlsCert' | 'httpTlsKey'>>;
 
-/** Undefined: there is none, or `files` has its faults. */
+/** Returns undefined if no certificate is configured, or if it is invalid; errors are recorded in `files`. */
 export async function readCertificate(
   files: SecretFiles,
   { httpTlsCert = '', httpTlsKey = '' }: CertificateSettings,
@@ -98,7 +98,10 @@ export async function readCertificate(
   return files.blame(name, name === 'http-tls-key' ? httpTlsKey : httpTlsCert, message);
 }
 
-/** OpenSSL compares certificate and key only if both are of one kind, and would fail at the first client. */
+/**
+ * OpenSSL checks that certificate and key match only if they are of the same type; otherwise the first handshake would
+ * fail.
+ */
 function whyUnusable(pair: CertificatePair): readonly ['http-tls-cert' | 'http-tls-key', string] | undefined {
   let key: KeyObject;
   try {
@@ -120,7 +123,7 @@ export class SecretFiles {
   readonly faults: Fault[] = [];
   readonly warnings: string[] = [];
 
-  /** Undefined: there is none, or it is at fault. */
+  /** Returns undefined if no path is given or the file is invalid. */
   async read<Value>(
     name: SettingName,
     path: string | undefined,
@@ -131,7 +134,7 @@ export class SecretFiles {
     const file = await readBounded(path);
     const reading = typeof file === 'string' ? file : file.bytes.length === 0 ? 'is empty' : parse(file.bytes);
     if (typeof reading === 'string') return this.blame(name, path, reading);
-    // What an orchestrator mounts there is readable inside one container only.
+    // Secrets mounted by an orchestrator are visible only inside the container.
     const isMounted = path.startsWith('/run/secrets/');
     if (kind === 'secret' && typeof file === 'object' && file.isOpenToOthers && !isMounted) {
       this.warnings.push(`--${name} ${path}: every user of this machine can read it; chmod 600 would keep it secret`);
@@ -139,7 +142,7 @@ export class SecretFiles {
     return reading.value;
   }
 
-  /** The path of a PEM file. */
+  /** Validates a PEM file and returns its path. */
   async look(name: SettingName, path: string | undefined, kind: 'secret' | 'public'): Promise<string | undefined> {
     return (await this.read(name, path, readPem, kind)) === undefined ? undefined : path;
   }
@@ -154,7 +157,7 @@ interface SecretFile {
   readonly isOpenToOthers: boolean;
 }
 
-/** A pipe is read as well, hence no look at the size beforehand. */
+/** The path may be a pipe, so its size cannot be checked in advance. */
 async function readBounded(path: string): Promise<SecretFile | string> {
   let file: FileHandle | undefined;
   try {
@@ -176,7 +179,7 @@ async function readBounded(path: string): Promise<SecretFile | string> {
   }
 }
 
-/** Every user can read a file only where each folder above it lets everybody pass. */
+/** A file is world-readable only if every parent directory is world-searchable too. */
 async function isOpenToOthers(file: FileHandle, path: string): Promise<boolean> {
   const found = await file.stat();
   if (!found.isFile() || (found.mode & OTHERS_READ) === 0) return false;

@@ -30,12 +30,14 @@ import { clusterSecrets } from './secret-keys.ts';
 import { startServing } from './serving-node.ts';
 import { openWaitingDoor, type Waiting } from './waiting-door.ts';
 
-/** What callers, once the drain is over, have for taking their answers. */
+/** How long clients have to receive their responses after the drain. */
 const GRACE_MS = 1_000;
-/** Longer than an election: after it the others elect for themselves. */
+/**
+ * Timeout for the leadership transfer, longer than an election. After it, the other servers elect a leader themselves.
+ */
 const TRANSFER_MS = 2_000;
 
-/** Null: a signal came before the cluster was found. */
+/** Starts `carillon server`. Returns null if a signal arrives before the node has joined a cluster. */
 export async function startServerNode(
   loaded: Loaded<ServerSettings>,
   version: string,
@@ -135,7 +137,7 @@ export async function startServerNode(
   const url = await waiting.handOver(http);
   const endRefreshing = keepFresh(log);
   const service = startNatsService({ context, cluster, nodeName, version, door: way.door });
-  // It joins the group of those who answer as soon as NATS is there.
+  // The service joins the queue group as soon as NATS is reachable.
   service.connected.catch(() => {});
   const moveOn = () => {
     member.connection.tryOther();
@@ -147,25 +149,25 @@ export async function startServerNode(
   return { url, address, directory, nats: member.connection.server, ended };
 }
 
-/** Undefined: the state has not got as far as the genesis. */
+/** Returns undefined until the genesis entry has been applied. */
 function hadJobs({ consensus }: RunningNode): boolean | undefined {
   if (consensus === null) return undefined;
   const { cluster, namesIndex, restoring } = readMeta(consensus.reader());
   return cluster === '' ? undefined : namesIndex > 0 || restoring !== undefined;
 }
 
-/** One that was removed stops soon, and answers no reads until then. */
+/** A removed server is about to stop, and serves no reads until then. */
 function memberCheck(isOk: boolean): HealthView['checks'][number] {
   return { name: 'member', isOk, detail: isOk ? '' : 'the other servers do not count this one among them' };
 }
 
 const LOOK_MS = 250;
-/** Once the server is in the group. */
+/** The poll interval once the server is ready. */
 const CALM_LOOK_MS = 1_000;
 
 /**
- * A server that should not take calls leaves the group, and comes back. Who leads is told to people. `moveOn`: goes on at another
- * server of NATS.
+ * Polls health to join or leave the NATS queue group and to log leader changes. Calls `moveOn` to switch NATS servers
+ * if no leader is reachable.
  */
 function keepLooking(parts: {
   readonly service: NatsService;
@@ -218,10 +220,10 @@ async function close(parts: {
     log.info('leadership is handed over', { leader: name });
   }
   await parts.stop.drain(node);
-  // Those who wait for a run have what it came to only now.
+  // Close after the drain, so that clients waiting for a run get its result.
   await Promise.all([service.stop(GRACE_MS), http.close(GRACE_MS)]);
   await parts.endRefreshing();
-  // Its heartbeats go on until the end, and the rows are closed before.
+  // The watcher reads the state, so stop it before the node closes the store.
   await parts.endJobsWatch();
   await node.stop();
   await member.close();

@@ -1,4 +1,4 @@
-/** What `dev` and `server` make alike: a node that serves clients, and what its doors answer from. */
+/** Start-up shared by `dev` and `server`: a node that serves clients, and the API context for HTTP and NATS. */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { systemTurns } from '../../actors/system-turns.ts';
@@ -43,18 +43,18 @@ import type { Renewal } from './renewal.ts';
 export interface ServingOptions {
   readonly settings: ServerSettings;
   readonly version: string;
-  /** The node puts its name to its lines by itself. */
+  /** The node adds its own name to log lines. */
   readonly log: Log;
   readonly metrics: PromMetrics;
   readonly renewal: Renewal;
   readonly onStopProcess: StopProcess;
   readonly disk: Disk;
   readonly directory: string;
-  /** Null on a node that is a cluster of its own. */
+  /** Null for a single-node cluster. */
   readonly nats: NatsWay | null;
-  /** Absent: the node has no key for secrets. */
+  /** Absent if the node has no key for secrets. */
   readonly secretKey?: SecretKey | undefined;
-  /** Where events go; null: nowhere. */
+  /** Resolves to the NATS on which events are published, or null. */
   readonly findNats: () => Promise<NatsDoor | null>;
   readonly config: Omit<NodeConfig, 'isServer'>;
   readonly platform: Pick<Platform, 'connect'> & Partial<Platform>;
@@ -64,9 +64,12 @@ export interface ServingNode {
   readonly node: RunningNode;
   readonly backend: ServerBackend;
   readonly context: ApiContext;
-  /** Once the API answers: keeps at hand what its checks and warnings need, and warns of settings that have no effect. */
+  /**
+   * Call once the API is up. Starts the background tasks (cached facts, metrics, traces, backups), warns about
+   * ineffective settings, and returns a stop function.
+   */
   keepFresh(log: Log): () => Promise<void>;
-  /** The connections of the consensus thread go on at another server of NATS. */
+  /** Moves the consensus thread's connections to another NATS server. */
   tryOtherNats(): void;
 }
 
@@ -161,7 +164,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     tryOtherNats: () => thread?.tryOtherNats(),
     keepFresh(nodeLog) {
       const meta = node.consensus === null ? null : readMeta(node.consensus.reader());
-      // Before genesis nothing is written yet.
+      // Nothing is stored before the genesis entry.
       const stored = meta === null || meta.cluster === '' ? settings : meta.settings;
       nodeLog.info(`zone data ${zones.version}, of ${zones.source}`);
       for (const line of describeDifferences(settings, stored)) nodeLog.warn(line);
@@ -195,7 +198,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   };
 }
 
-/** What the leader alone shows and sends, from the rows on disk. */
+/** State access for the metrics and traces that only the leader exports. */
 function leaderRows({ consensus, progress }: RunningNode) {
   assert(consensus !== null, 'a node that serves clients has a state');
   const isLeader = () => progress()?.role === 'leader' && progress()?.isReady === true;
@@ -204,7 +207,7 @@ function leaderRows({ consensus, progress }: RunningNode) {
 
 type OfCluster = Pick<ClusterSettings, 'defaultZone' | 'defaultTargets' | 'keepFiresMs'>;
 
-/** A line for each setting of the cluster that was given, and differs from what the cluster has had since its start. */
+/** Returns a warning for each cluster setting given to this node that differs from the stored value. */
 function describeDifferences(settings: OfCluster & Pick<ServerSettings, 'given'>, stored: OfCluster): string[] {
   const rows = [
     ['default-zone', settings.defaultZone, stored.defaultZone],
@@ -224,7 +227,7 @@ type BackupOptions = Omit<ScheduleOptions, 'everyMs' | 'keep' | 'store' | 'take'
   readonly backend: ServerBackend;
 };
 
-/** The backups that a server makes while it leads. Gives what ends it. */
+/** Starts the scheduled backups, which only the leader takes. Returns a stop function. */
 function startBackups({ settings, backend, ...options }: BackupOptions): () => void {
   const { backupDir, backupEveryMs: everyMs, backupKeep: keep } = settings;
   if (backupDir === '') return () => {};

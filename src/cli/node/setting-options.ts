@@ -1,4 +1,4 @@
-/** Settings of a node as flags of its command, and what was given read from all places. */
+/** Exposes node settings as flags, and loads them from flags, the environment and the settings file. */
 import { readFile } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { missingForS3 } from '../../backup/system-s3-store.ts';
@@ -16,10 +16,10 @@ import { type NodeSettings, settingsFor, variableOf } from '../settings/table.ts
 import type { Loaded } from './renewal.ts';
 import { checkSecrets, SecretFiles } from './secrets.ts';
 
-/** That of the start: the node itself puts into it what its threads need. */
+/** A snapshot from start-up, because the node later sets variables for its threads. */
 const ENVIRONMENT = { ...process.env };
 
-/** As commander hands them to an action. */
+/** Options as parsed by commander. */
 export type NodeOptions = Readonly<Record<string, string | string[] | boolean>>;
 
 /** Adds a flag for each setting that the command takes, and `--config`. */
@@ -33,7 +33,9 @@ export function addSettingOptions(command: Command, node: NodeCommand): Command 
   return command.option('--config <FILE>', 'settings file, JSON with the names above as keys (CARILLON_CONFIG)');
 }
 
-/** Settings and the files that they name. Throws `settings` with all faults of both. An agent need not have HTTP, all others do. */
+/**
+ * Loads the settings and the files they refer to. Throws `settings` with all errors. HTTP is optional only for agents.
+ */
 export async function loadSettings<Read extends NodeSettings>(
   node: NodeCommand,
   options: NodeOptions,
@@ -47,7 +49,7 @@ export async function loadSettings<Read extends NodeSettings>(
   return { settings: settings as Read, secrets: { ...secrets, warnings: [...secrets.warnings, ...warnings] }, post };
 }
 
-/** These variables are those of other programs for S3 too, so they are no settings of ours. */
+/** S3 credentials come from the standard AWS environment variables, not from settings. */
 function withoutAccount({ backupDir = '' }: Partial<NodeSettings>): readonly Fault[] {
   const missing = missingForS3(backupDir, ENVIRONMENT);
   if (missing.length === 0) return [];
@@ -55,7 +57,7 @@ function withoutAccount({ backupDir = '' }: Partial<NodeSettings>): readonly Fau
   return [{ field: 'backup-dir', value: backupDir, allowed: 'a directory, or s3://BUCKET/PREFIX with them', message }];
 }
 
-/** From flags, environment and settings file. Throws `settings` where the file cannot be read. */
+/** Collects the raw values from flags, environment and settings file. Throws `settings` if the file cannot be read. */
 export async function readGiven(node: NodeCommand, options: NodeOptions): Promise<Given> {
   const flags: Record<string, string | readonly string[]> = {};
   for (const [name] of settingsFor(node)) {
@@ -81,9 +83,9 @@ async function readSettingsFile(path: string): Promise<unknown> {
   }
 }
 
-/** With the files that they name; read again at SIGHUP. */
+/** Loads the notification settings and their files. Called again on SIGHUP. */
 async function checkMessages(settings: MessageSettings): Promise<{
-  /** Not to be used where there are faults. */
+  /** Must not be used if there are errors. */
   readonly post: Post;
   readonly faults: readonly Fault[];
   readonly warnings: readonly string[];
@@ -108,7 +110,7 @@ function readDocument(bytes: Uint8Array): { readonly value: Json } | string {
   }
 }
 
-/** Each option of a receiver may stand in a file of its own: `url_file` names the file that holds `url`. */
+/** Resolves the `_file` options of receivers: `url_file` is the path of a file that contains `url`. */
 async function withFiles(document: Json, faults: Fault[], warnings: string[]): Promise<Json> {
   if (!isJsonMap(document) || !isJsonMap(document['receivers'])) return document;
   const receivers = await Promise.all(
@@ -122,7 +124,7 @@ async function withFiles(document: Json, faults: Fault[], warnings: string[]): P
           const field = `messages-file.receivers.${name}.${option}`;
           faults.push(...files.faults.map((fault) => ({ ...fault, field, allowed: 'a file' })));
           warnings.push(...files.warnings.map((warning) => warning.replace('--messages-file', field)));
-          // Something has to stand there: the fault is told already.
+          // Use a placeholder on failure, so that the error is not reported twice.
           return [option.slice(0, -'_file'.length), text ?? 'http://localhost/'] as const;
         }),
       );

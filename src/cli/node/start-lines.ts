@@ -1,4 +1,4 @@
-/** What `server` and `agent` say at their start: where they are, and what to type next on this machine and on others. */
+/** Start-up banners of `server` and `agent`: addresses, and the commands to run next. */
 import { isLoopbackHost } from '../../api/doors/http-guard.ts';
 import { withoutSecrets } from '../../client/shown-address.ts';
 import { quoted } from '../../jobs/split-words.ts';
@@ -36,17 +36,17 @@ export function describeUp(
     '',
     ...(isJoined && kind === 'server' ? [`Page   ${shownUrl}/ui/`] : []),
     ...(url === '' ? [] : [`HTTP   ${shownUrl}`]),
-    // The peers of the settings are those of the first day, and may be gone.
+    // Prefer the connected server: the configured peers may have been replaced.
     `NATS   ${natsPeers.length === 0 ? withoutSecrets(natsUrl) : (nats ?? natsPeers.join(', '))}`,
     `Data   ${directory}`,
     '',
-    // A certificate names the machine and not its loopback address.
+    // A certificate is valid for the host name, not for loopback.
     ...(isJoined && kind === 'server' ? firstSteps(settings, url.startsWith('https:') ? shownUrl : url) : []),
     'Ctrl-C stops it.',
   );
 }
 
-/** Of a server without a cluster that is given `join`, before it has found the others. */
+/** The banner of a new server started with `join`, while it looks for the others. */
 export function describeSearch(settings: Shown, version: string, directory: string): string {
   const { nodeName, cluster, bootstrapExpect } = settings;
   const found = `carillon ${version}: server ${nodeName} looks for cluster ${cluster}; its data is in ${directory}`;
@@ -76,7 +76,7 @@ function firstSteps(settings: Shown, url: string): readonly string[] {
   ];
 }
 
-/** The same on each machine. */
+/** The command is the same on every machine. */
 function commandFor(kind: 'server' | 'agent', { join, clusterKeyFile, cluster, bootstrapExpect }: Shown): string {
   const hosts = join.map((address) => address.replace(new RegExp(`:${JOIN_PORT}$`), ''));
   const words = ['carillon', kind, '--join', hosts.join(), '--cluster-key-file', quoted(clusterKeyFile)];

@@ -1,13 +1,13 @@
-/** A `nats-server` of this machine that ends with this process, however that ends. */
+/** Runs a local `nats-server` that exits with this process, even after SIGKILL. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { delimiter, dirname, join } from 'node:path';
 import { findProgram } from '../../executors/hosts/system-environment.ts';
 
 /**
- * The shell between the two has the server read its settings again at each line of its input, and ends the server at the end of its
- * input, which comes with the end of this process, by KILL too. A group of its own hears no Ctrl-C: the server would end before
- * clients have their answers.
+ * A wrapper shell that reloads the server on each line of stdin, and stops it when stdin closes, which happens however
+ * this process exits. It runs in its own process group, so that Ctrl-C does not stop the server before clients have
+ * their responses.
  */
 const GUARD = `
 exec 3<&0
@@ -20,29 +20,29 @@ code=$?
 kill "$guard"
 exit $code`;
 
-/** Undefined: there is no nats-server. */
+/** Returns undefined if `nats-server` is not installed. */
 export function findNatsServer(): string | undefined {
-  // A package file has one beside its Node.
+  // A release archive bundles one next to its Node.js.
   const packaged = join(dirname(process.execPath), '../nats-server');
   return findProgram('nats-server', [packaged, ...programDirectories()].join(delimiter));
 }
 
-/** Its end is told by `exit`; what the server logs is in `stderr`. */
+/** The child emits `exit` when the server stops; the server's log is on its `stderr`. */
 export function startNatsServer(binary: string, words: readonly string[]): ChildProcess {
   const child = spawn('/bin/sh', ['-c', GUARD, 'sh', binary, ...words], {
     stdio: ['pipe', 'ignore', 'pipe'],
     detached: true,
   });
   child.on('error', () => {});
-  // It ends before it has read anything.
+  // The child may exit before reading its input.
   child.stdin.on('error', () => {});
-  // This process ends without waiting for the server, which ends then.
+  // Do not wait for the server on exit; it stops by itself.
   child.unref();
   for (const pipe of [child.stdin, child.stderr]) (pipe as Socket).unref();
   return child;
 }
 
-/** Has it read its configuration file again. If something in there is wrong, the server logs that and goes on as before. */
+/** Reloads the configuration file. If it is invalid, the server logs an error and keeps the old one. */
 export function reloadNatsServer(child: ChildProcess): void {
   child.stdin?.write('\n');
 }
@@ -50,14 +50,14 @@ export function reloadNatsServer(child: ChildProcess): void {
 export function endNatsServer(child: ChildProcess): Promise<void> {
   return new Promise((resolve) => {
     if (child.exitCode !== null || child.signalCode !== null || child.pid === undefined) return resolve();
-    // Nothing else may keep this process alive by now.
+    // The child may be the only thing left to keep the event loop alive.
     child.ref();
     child.once('exit', () => resolve());
     child.stdin?.end();
   });
 }
 
-/** Those of the PATH, then where Debian puts servers, which is not on the PATH of an ordinary user. */
+/** PATH, followed by Debian's sbin directories, which ordinary users do not have on their PATH. */
 export function programDirectories(path = process.env['PATH'] ?? ''): string[] {
   return [...path.split(delimiter), '/usr/local/sbin', '/usr/sbin'].filter((directory) => directory !== '');
 }

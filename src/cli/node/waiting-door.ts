@@ -1,6 +1,7 @@
 /**
- * What a node shows until it has found its cluster, which may take as long as an operator wants: by HTTP that it lives, what it
- * waits for, and its metrics; by NATS what it waits for. Its real door takes over the address.
+ * A temporary server for a node that has not joined its cluster yet, which can take indefinitely. It serves probes and
+ * metrics over HTTP, and reports what the node is waiting for over HTTP and NATS. The real HTTP server later takes over
+ * its address.
  */
 
 import type { HttpDoor } from '../../api/doors/fastify-door.ts';
@@ -13,11 +14,14 @@ import type { Log, Metrics } from '../../base/telemetry.ts';
 import type { HttpAddress } from '../settings/table.ts';
 
 export interface WaitingDoor {
-  /** With the port that was found, where any would do. */
+  /** Has the actual port if port 0 was requested. */
   readonly address: HttpAddress;
-  /** What the node waits for, in words. Calls over NATS are answered with it only while no other server could do better. */
+  /**
+   * Sets what the node is waiting for. NATS requests are answered only if `isAlone`, that is, if no other server could
+   * serve them.
+   */
   readonly say: (reason: string, isAlone?: boolean) => void;
-  /** Gives the URL, at which the other door answers from now on. */
+  /** Hands the address to the real server and returns its URL. */
   handOver(door: HttpDoor): Promise<string>;
   close(): Promise<void>;
 }
@@ -28,7 +32,7 @@ export interface WaitingDoorOptions {
   readonly certificate: DoorCertificate | null;
   readonly log: Log;
   readonly metrics: Metrics & { text(): Promise<string> };
-  /** Of a server, whose clients ask over NATS too. */
+  /** Set for servers, whose clients also send requests over NATS. */
   readonly startNats?: (waiting: Waiting) => NatsService;
 }
 
@@ -40,7 +44,7 @@ export interface Waiting {
 
 const GRACE_MS = 200;
 
-/** The first thing of a start: one that fails on its port must not have formed a cluster before. */
+/** Called early, so that a start that fails on its port has not already formed a cluster. */
 export async function openWaitingDoor(wanted: HttpAddress, options: WaitingDoorOptions): Promise<WaitingDoor> {
   const { nodeName, apiToken, certificate, log, metrics, startNats } = options;
   let reason = 'it listens for the other nodes';

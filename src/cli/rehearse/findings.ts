@@ -1,4 +1,7 @@
-/** What a rehearsal finds: times of jobs that did not go as their schedule says, and why, in the words of `why`. */
+/**
+ * Collects a rehearsal's findings: scheduled times that did not run as planned, explained in the same words as `job
+ * why`.
+ */
 import type { ExecutionState } from '../../jobs/execution.ts';
 import type { FireReason } from '../../jobs/fire.ts';
 import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
@@ -15,22 +18,22 @@ import type { State } from '../../scheduler/state/state.ts';
 export const FINDING_KINDS = ['missed', 'skipped', 'late', 'overlapping', 'cut-off'] as const;
 export type FindingKind = (typeof FINDING_KINDS)[number];
 
-/** Times of one job that fared alike. */
+/** The times of one job that had the same outcome for the same reason. */
 export interface Finding {
   readonly job: string;
   readonly kind: FindingKind;
   readonly why: string;
   count: number;
-  /** The first of the times. */
+  /** The first `TIMES_MAX` times. */
   readonly timesMs: number[];
-  /** Of late ones. */
+  /** The greatest delay, for late runs. */
   latestByMs: number;
 }
 
-/** A run that begins so soon after its time is not late. */
+/** A run is late from this delay on. */
 const LATE_MS = 1_000;
 const TIMES_MAX = 1_000;
-/** That is how its schedule is meant. */
+/** Intentional skips, which are not findings. */
 const MEANT: ReadonlySet<FireReason> = new Set<FireReason>(['calendar', 'disabled', 'expired', 'not-yet']);
 
 const CUT_OFF: ReadonlySet<ExecutionState> = new Set<ExecutionState>(['lost', 'timed-out', 'cancelled']);
@@ -39,18 +42,18 @@ export class Findings {
   readonly #state: State;
   readonly #nodes: () => readonly Pick<LiveNode, 'tags'>[];
   readonly #found = new Map<string, Finding>();
-  /** What runs wait for that have not begun. */
+  /** Maps each pending run to the reason why it is waiting. */
   readonly #waits = new Map<string, string>();
-  /** That have begun. */
+  /** The number of runs started. */
   runs = 0;
 
-  /** `nodes`: those that are there now. */
+  /** `nodes` returns the current nodes. */
   constructor(state: State, nodes: () => readonly Pick<LiveNode, 'tags'>[]) {
     this.#state = state;
     this.#nodes = nodes;
   }
 
-  /** After its entry has been applied. */
+  /** Call after the event's entry has been applied. */
   hear(event: StateEvent): void {
     switch (event.type) {
       case 'fired':
@@ -68,7 +71,7 @@ export class Findings {
     }
   }
 
-  /** By job. What still waits at `endMs` is late by then. */
+  /** Returns the findings sorted by job. Runs still pending at `endMs` count as late. */
   all(endMs: number): readonly Finding[] {
     for (const [run, why] of this.#waits) this.#late(run, endMs, why);
     this.#waits.clear();
@@ -90,7 +93,7 @@ export class Findings {
     if (parts === undefined || parts.attempt > 1 || parts.ordinal > 0) return;
     const { run } = parts;
     this.runs += 1;
-    // One that was held back outside the log has lacked a slot (`held-back.ts`).
+    // Without a recorded wait, the run was deferred outside the log for lack of a slot (`held-back.ts`).
     this.#late(run, this.#state.meta.loggedMs, this.#waits.get(run) ?? `waited ${waitWords('', NOTHING_KNOWN)}`);
     this.#waits.delete(run);
     const { uid, row } = this.#rowOf(run);
@@ -108,7 +111,7 @@ export class Findings {
     if (byMs >= meantMs + LATE_MS) this.#add({ uid, kind: 'late', why, atMs, byMs });
   }
 
-  /** Work that takes time and nothing else fails only if something has ended it. */
+  /** Simulated work never fails by itself, so an unsuccessful run was cut off. */
   #ended({ run, finished }: Extract<StateEvent, { type: 'run-ended' }>): void {
     const cut = finished?.executions.find(({ state }) => CUT_OFF.has(state));
     if (finished === null || cut === undefined || finished.run.state === 'succeeded') return;
@@ -160,18 +163,18 @@ function timeOf({ scheduledAtMs, createdMs }: Pick<RunRow, 'scheduledAtMs' | 'cr
 export interface Difference extends Pick<Finding, 'job' | 'kind' | 'why' | 'timesMs' | 'latestByMs'> {
   readonly before: number;
   readonly after: number;
-  /** As `latestByMs`, before the change. */
+  /** `latestByMs` before the change. */
   readonly latestBeforeMs: number;
-  /** Nobody would notice the change. */
+  /** Whether the difference is negligible. */
   readonly isSame: boolean;
 }
 
-/** What is later by less is not later: lengths of runs differ by as much from day to day. */
+/** Delays within this fraction count as equal, because run durations vary that much from day to day. */
 const LATER_SHARE = 0.1;
 
 /**
- * What a change makes of the times of jobs: two rehearsals of the same stretch, side by side. In the order of `after`,
- * with what is over behind that. Times are those that one of the two alone has, where there are such.
+ * Compares two rehearsals of the same period. Results are in the order of `after`, followed by the findings that
+ * disappeared. Where a finding has new times, only those are listed.
  */
 export function compare(before: readonly Finding[], after: readonly Finding[]): readonly Difference[] {
   const old = new Map(before.map((finding) => [keyOf(finding), finding]));
@@ -204,7 +207,7 @@ export function compare(before: readonly Finding[], after: readonly Finding[]): 
   return [...differences, ...ended];
 }
 
-/** Numbers of nodes differ from time to time. */
+/** Ignores the details after the colon, such as node counts, which vary between times. */
 function keyOf({ job, kind, why }: Pick<Finding, 'job' | 'kind' | 'why'>): string {
   return JSON.stringify([job, kind, why.split(':', 1)]);
 }

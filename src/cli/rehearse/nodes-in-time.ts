@@ -1,6 +1,6 @@
 /**
- * The nodes of a rehearsal: work takes time there, and nothing else. They stand in the place of the dispatcher (`dispatcher/dispatcher.ts`),
- * which asks real nodes twice a second whether they live. Its rules for a node that has gone are used here too.
+ * Simulated nodes for a rehearsal, on which work only takes time. They replace the dispatcher
+ * (`dispatcher/dispatcher.ts`) and reuse its rules for failed nodes.
  */
 import { abandonedFinish } from '../../dispatcher/abandoned.ts';
 import { rowsOf } from '../../dispatcher/orders.ts';
@@ -13,7 +13,7 @@ import type { StateEvent } from '../../scheduler/state/event.ts';
 import type { RunRow } from '../../scheduler/state/rows.ts';
 import type { State } from '../../scheduler/state/state.ts';
 
-/** The node is cut off, and never comes back. */
+/** The node fails permanently. */
 export interface NodeGone {
   readonly type: 'node-gone';
   readonly node: string;
@@ -22,20 +22,20 @@ export interface NodeGone {
 export interface NodesOptions {
   readonly state: State;
   readonly leader: Leader;
-  /** How long an attempt takes. */
+  /** Returns an attempt's duration. */
   readonly tookMs: (job: Job, run: RunRow) => number;
   /** How long a node may be silent before its session is closed. */
   readonly downMs: number;
 }
 
-/** As often as the dispatcher looks at what is open on nodes that have gone. */
+/** Matches the interval at which the dispatcher reviews executions on failed nodes. */
 const REVIEW_MS = 5_000;
 
 export class NodesInTime implements Dispatching<NodeGone> {
   readonly isLeftToNext = false;
   readonly #options: NodesOptions;
   readonly #gone = new Set<string>();
-  /** When each attempt that goes on has begun. */
+  /** The start time of each running attempt. */
   readonly #startedMs = new Map<string, number>();
 
   constructor(options: NodesOptions) {
@@ -89,7 +89,7 @@ export class NodesInTime implements Dispatching<NodeGone> {
     this.#finish([{ ...UNKNOWN_FINISH, ...how, execution, startedAtMs, finishedAtMs: this.#options.leader.nowMs }]);
   }
 
-  /** Until nothing is open there any more. */
+  /** Abandons a failed node's executions, repeating until none is left. */
   #giveUp(gone: string): void {
     const { state, leader } = this.#options;
     const { roster, open } = leader.picture;

@@ -1,6 +1,6 @@
 /**
- * A stretch of time as one leader would live it: its scheduler and the state machine are those of a server, time is virtual, the log
- * takes each entry at once, rows are in memory, and work only takes time.
+ * Simulates one leader over a period. The scheduler and state machine are the production code; time is virtual, the log
+ * commits immediately, rows are in memory, and work only takes time.
  *
  *   scheduler actor ──propose──► log ──apply──► events ──► scheduler actor ──► nodes in time ──propose──► …
  *                                                 └──────► findings
@@ -34,7 +34,7 @@ import { VolatileStorage } from '../../store/volatile-storage.ts';
 import { type Finding, Findings } from './findings.ts';
 import { type NodeGone, NodesInTime } from './nodes-in-time.ts';
 
-/** A cluster, and the time to rehearse. */
+/** The cluster and the period to simulate. */
 export interface Script {
   readonly fromMs: number;
   readonly untilMs: number;
@@ -46,13 +46,13 @@ export interface Script {
   readonly limits: readonly Pick<SharedLimit, 'name' | 'units' | 'rate'>[];
   readonly calendars: readonly { readonly name: string; readonly closed: readonly string[] }[];
   readonly tookMs: (job: Job, run: RunRow) => number;
-  /** With more the rehearsal ends. */
+  /** The rehearsal stops after this many runs. */
   readonly runsMax: number;
 }
 
 export interface ScriptedJob {
   readonly job: Job;
-  /** Schedules such as `@every 7m` count from then. */
+  /** The anchor for interval schedules such as `@every 7m`. */
   readonly createdMs: number;
   readonly paused: Pause | null;
 }
@@ -60,21 +60,24 @@ export interface ScriptedJob {
 export interface ScriptedNode
   extends Pick<NodeRow, 'node' | 'name' | 'isServer' | 'tags' | 'slots' | 'version' | 'executors'> {
   readonly isDrained: boolean;
-  /** When it is taken away; absent: never. */
+  /** When the node fails; absent if it never does. */
   readonly goneMs?: number;
 }
 
 export interface Rehearsed {
   readonly findings: readonly Finding[];
-  /** That have begun. */
+  /** The number of runs started. */
   readonly runs: number;
-  /** Where it ended; before the end of the script if there were too many runs. */
+  /** Where the simulation ended, which is earlier than requested if it hit `runsMax`. */
   readonly untilMs: number;
 }
 
-/** Nobody sets this clock, and no event gets lost: what remains is a run that waits for its node, and goes elsewhere after a while. */
+/**
+ * The virtual clock never jumps and no event is lost, so polling is needed only to reassign runs that wait for a failed
+ * node.
+ */
 const PACE = { sweepMs: 24 * 3_600_000, lookMs: 10_000 };
-/** More are given to the storage, which keeps them as bytes. */
+/** Above this, changed rows are flushed to storage, where they are kept as bytes. */
 const CHANGED_ROWS_MAX = 20_000;
 const DOWN_MS = DEFAULT_TIMING.leaseMs + DEFAULT_TIMING.marginMs;
 
@@ -151,7 +154,7 @@ class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
     return { findings: this.#findings.all(endMs), runs: this.#findings.runs, untilMs: endMs };
   }
 
-  /** The log. */
+  /** Stands in for Raft: commits and applies each proposal immediately. */
   receive(request: RaftRequest, reply: Reply<RaftAnswer>): void {
     if (request.type !== 'propose') return;
     reply({ type: 'accepted', index: this.#state.meta.appliedIndex + 1, term: 1 });
@@ -175,7 +178,7 @@ class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
     });
   }
 
-  /** As the leader finds the cluster. */
+  /** Builds the initial cluster state. */
   #setUp(): void {
     const { fromMs: nowMs, settings, nodes, limits, calendars, jobs } = this.#script;
     this.#apply({ type: 'genesis', nowMs, cluster: 'rehearsal', settings });
@@ -189,7 +192,7 @@ class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
       this.#call({ type: 'set-limit', nowMs, name, units, ...(rate === undefined ? {} : { rate }) });
     for (const { name, closed } of calendars)
       this.#call({ type: 'set-record', nowMs, kind: 'calendar', name, value: { closed } });
-    // Nobody reads what ended runs leave.
+    // Keep only one finished run per job; nothing reads them.
     for (const { job, createdMs } of jobs) {
       const anchorMs = this.#anchorOf(job, Math.floor(createdMs / 1_000) * 1_000);
       const opening = openChain(this.#schedules, job, { nowMs, anchorMs, defaultZone: settings.defaultZone });
@@ -204,7 +207,7 @@ class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
     }
   }
 
-  /** One that was put later has the times that it would have had. */
+  /** For a job created after the period starts, moves the anchor back by whole intervals. */
   #anchorOf(job: Job, putMs: number): number {
     const schedule = this.#schedules.of(job);
     const tooLateMs = putMs - this.#script.fromMs;

@@ -1,4 +1,4 @@
-/** Settings of the backups that servers make by themselves. */
+/** Settings for scheduled backups. */
 import { isS3 } from '../../backup/system-s3-store.ts';
 import { type Row, type SettingsOf, served } from './row.ts';
 import { duration, integer } from './text.ts';
@@ -36,7 +36,7 @@ export const BACKUP_SETTINGS = {
 
 export type BackupSettings = SettingsOf<typeof BACKUP_SETTINGS>;
 
-/** A path stays as it is. Other stores by their address would look like a directory. */
+/** Accepts a path or an S3 URL. Other URLs are rejected, because they would be mistaken for directories. */
 function readPlace(text: string): string | undefined {
   const place = text.trim();
   if (isS3(place)) return /^s3:\/\/[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](\/.*)?$/i.test(place) ? place : undefined;

@@ -1,4 +1,4 @@
-/** Settings of the messages that servers send. Those that Dkron has are called as there, and mean the same. */
+/** Notification settings. Those that Dkron also has keep its names and meanings. */
 import { type Row, type SettingsOf, served, text } from './row.ts';
 import { integer, readWebAddress } from './text.ts';
 
@@ -38,7 +38,7 @@ export const MESSAGE_SETTINGS = {
     allowed: 'a file, with --mail-username',
     help: 'file that holds the password for the mail server',
   }),
-  // Secret, as addresses of webhooks may be: never logged.
+  // A secret, as webhook URLs may be too: never log it.
   'mail-password': told('mailPassword', 'TEXT', {
     allowed: 'a password, with --mail-username',
     help: 'the password itself, as Dkron has it; others on the machine can read command lines',

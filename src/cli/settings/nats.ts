@@ -1,4 +1,4 @@
-/** Settings of the way to NATS, and of what comes in by it. */
+/** Settings for the NATS connection and for access over NATS. */
 import { ROLES, type Role } from '../../jobs/role.ts';
 import { DEFAULT_PUBLISHER, PUBLISHER_NAME, PUBLISHER_NAMES } from '../nats-logins.ts';
 import { clustered, everywhere, REQUIRED, type Row, served, text } from './row.ts';
@@ -14,7 +14,7 @@ export const NATS_SETTINGS = {
     meaning: `host name or address of a server of the cluster, or of several; the same on all nodes, so the first server names itself. Nodes find all others from there, and need no NATS of yours: see [production](../production.md). A new cluster forms only with a server that stands here. Nodes connect to that port, and servers to one another also at the port 2,000 higher: ${JOIN_PORT} and ${JOIN_PORT + 2_000} unless you name another`,
     read: readJoin,
   },
-  // It may hold credentials: never logged.
+  // May contain credentials: never log it.
   'nats-url': {
     key: 'natsUrl',
     placeholder: 'URL',

@@ -1,6 +1,6 @@
 /**
- * Settings of a node. Each has one name: a flag (`--http-addr`), a variable (`CARILLON_HTTP_ADDR`) and a key in the
- * settings file (`http-addr`); a flag wins over a variable, that over the file. All mistakes are told at once.
+ * Resolves a node's settings. In order of precedence, each can be a flag (`--http-addr`), an environment variable
+ * (`CARILLON_HTTP_ADDR`) or a key in the settings file (`http-addr`). All errors are reported together.
  */
 import { availableParallelism, hostname } from 'node:os';
 import { isAbsolute, join } from 'node:path';
@@ -22,23 +22,23 @@ import {
   variableOf,
 } from './table.ts';
 
-/** Of a node that always answers HTTP: `dev` and `server`. */
+/** Settings of `dev` and `server`, which always serve HTTP. */
 export interface ServerSettings extends NodeSettings {
   readonly http: HttpAddress;
 }
 
-/** What was given where, as text: flags by name, the environment, the parsed settings file. */
+/** The raw values from each source. */
 export interface Given {
   readonly flags: Readonly<Record<string, string | readonly string[] | boolean | undefined>>;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly file: unknown;
-  /** Default: that of the machine. */
+  /** Defaults to the machine's host name. */
   readonly hostName?: string;
-  /** Default: whether root runs this process. */
+  /** Defaults to whether this process runs as root. */
   readonly isRoot?: boolean;
 }
 
-/** Throws `settings` with all faults. */
+/** Throws `settings` with all validation errors. */
 export function readSettings(node: 'dev' | 'server', given: Given, zones: Zones): ServerSettings;
 export function readSettings(node: NodeCommand, given: Given, zones: Zones): NodeSettings;
 export function readSettings(node: NodeCommand, given: Given, zones: Zones): NodeSettings {
@@ -47,7 +47,7 @@ export function readSettings(node: NodeCommand, given: Given, zones: Zones): Nod
   return settings as NodeSettings;
 }
 
-/** For those who have more to check before they tell all: `settings` lacks what is at fault. */
+/** Returns errors instead of throwing, for callers with further checks. Invalid settings are absent from the result. */
 export function checkSettings(
   node: NodeCommand,
   given: Given,
@@ -70,11 +70,12 @@ export function checkSettings(
   return { settings: { ...settings, natsPeers: joined.length > 0 ? joined : natsPeers }, faults };
 }
 
-/** What other settings make of the standard of this one. */
+/** Returns a setting's default, which can depend on other settings. */
 function standardHere(node: NodeCommand, { instead = [], joined }: SettingRow, wanted: string, given: Given): string {
   const isGiven = (name: string): boolean => (ownValue(name, given) ?? '') !== '';
   if (instead.some(isGiven)) return '';
-  // An empty text may come from a variable that got lost: another directory would be an empty one.
+  // An empty value may come from an unset shell variable; falling back to the default would start with an empty
+  // directory.
   if (wanted === DATA_DIRECTORY && ownValue('data-dir', given) === '') return REQUIRED;
   return node === 'server' && joined !== undefined && isGiven('join') ? joined : wanted;
 }
@@ -121,7 +122,7 @@ function readStandard(name: SettingName, row: SettingRow, standard: string, give
   }
 }
 
-/** Where the system keeps such data of root, of a service of systemd, or of the user. */
+/** The conventional state directory for a systemd service, for root, or for the user. */
 function dataDirectory({ environment, isRoot = process.getuid?.() === 0 }: Given): string {
   const { STATE_DIRECTORY = '', XDG_STATE_HOME = '', HOME = '' } = environment;
   if (STATE_DIRECTORY !== '') return STATE_DIRECTORY.replace(/:.*$/s, '');
@@ -133,13 +134,13 @@ function ownValue(name: string, { flags, environment, file }: Given): Given['fla
   return flags[name] ?? environment[variableOf(name)] ?? fileValue(file, name);
 }
 
-/** Whoever set the variable may have meant other programs: what cannot be read here is no mistake. */
+/** An invalid value is ignored, because the variable may be meant for another program. */
 function aliasValue({ alias, read }: SettingRow, { environment }: Given, zones: Zones): string | undefined {
   const text = alias === undefined ? undefined : environment[alias];
   return text === undefined || read(text, zones) === undefined ? undefined : text;
 }
 
-/** What the command does not take has a value all the same, so that one type serves all. */
+/** Gives default values to the settings that the command does not accept, so that all commands share one type. */
 function unusedSettings(node: NodeCommand, zones: Zones): Record<string, unknown> {
   const settings: Record<string, unknown> = {};
   for (const row of Object.values(SETTINGS) as SettingRow[]) {
@@ -176,7 +177,7 @@ function fileValue(file: unknown, name: string): string | undefined {
     .join('\n');
 }
 
-/** An address of NATS may hold a password, which must not stand in a terminal or a log. */
+/** A NATS URL may contain a password, which must not appear on a terminal or in a log. */
 function withoutCredentials(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withoutCredentials);
   return typeof value === 'string' ? value.replace(/\/\/.*@/g, '//…@') : value;

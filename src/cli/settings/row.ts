@@ -1,4 +1,4 @@
-/** One setting of a node, as the tables of settings have it. */
+/** The definition of one node setting, and helpers for writing the settings tables. */
 import type { Zones } from '../../jobs/zone.ts';
 import { readYesNo } from './text.ts';
 
@@ -6,52 +6,55 @@ import { readYesNo } from './text.ts';
 export type NodeCommand = 'dev' | 'server' | 'agent';
 
 export interface Row {
-  /** In the settings that a node is given. */
+  /** The property name in the parsed settings. */
   readonly key: string;
   readonly help: string;
-  /** For the reference, where there is more to say than the help does. */
+  /** A longer description for the reference. */
   readonly meaning?: string;
   /** '' for a flag without a value. */
   readonly placeholder: string;
-  /** Other settings, each of which makes this one needless. */
+  /** Settings that make this one unnecessary. */
   readonly instead?: readonly string[];
-  /** What is taken instead of the standard of a server that is given `join`. */
+  /** The default for a server started with `join`. */
   readonly joined?: string;
-  /** What is taken where nothing is given, as it would be written, or a word such as `REQUIRED`. '' for none. */
+  /**
+   * The default for each command that accepts the setting: a value as a user would write it, a marker such as
+   * `REQUIRED`, or '' for none.
+   */
   readonly standards: Readonly<Partial<Record<NodeCommand, string>>>;
   readonly allowed: string;
-  /** Undefined: not allowed. */
+  /** Returns undefined for an invalid value. */
   readonly read: (text: string, zones: Zones) => unknown;
-  /** Why it is not allowed, where there is more to say than that. */
+  /** Explains in more detail why a value is invalid. */
   readonly why?: (text: string, zones: Zones) => string | undefined;
-  /** What stands for none, where reading '' does not give it. */
+  /** The value when unset, if `read('')` does not produce one. */
   readonly none?: null;
-  /** The flag may be given several times; the text has a line for each. */
+  /** The flag can be repeated; `read` gets one line per value. */
   readonly isRepeatable?: true;
-  /** A variable by which other programs know the setting. It counts if nothing else says the value. */
+  /** A standard environment variable, used if the setting is not given otherwise. */
   readonly alias?: string;
-  /** SIGHUP changes it while the node runs. */
+  /** Reloaded on SIGHUP. */
   readonly isLive?: true;
 }
 
-/** In place of a default: the setting must be given. */
+/** Used in place of a default for a required setting. */
 export const REQUIRED = 'required';
 
 export function everywhere(standard: string): Row['standards'] {
   return { dev: standard, server: standard, agent: standard };
 }
 
-/** For the nodes of a cluster: `dev` is one of its own. */
+/** For `server` and `agent`, but not `dev`. */
 export function clustered(standard: string): Row['standards'] {
   return { server: standard, agent: standard };
 }
 
-/** Agents do without. */
+/** For `dev` and `server`, but not `agent`. */
 export function served(standard: string): Row['standards'] {
   return { dev: standard, server: standard };
 }
 
-/** A setting that is taken as it is written. */
+/** Defines a string setting, used verbatim. */
 export function text<const Key extends string>(
   key: Key,
   placeholder: string,
@@ -61,7 +64,7 @@ export function text<const Key extends string>(
   return { key, placeholder, standards, ...words, read: (given: string) => given };
 }
 
-/** One without a value. */
+/** Defines a boolean flag. */
 export function flag<const Key extends string>(
   key: Key,
   standards: Row['standards'],
@@ -70,7 +73,7 @@ export function flag<const Key extends string>(
   return { key, placeholder: '', standards, allowed: 'true or false', ...words, read: readYesNo };
 }
 
-/** The settings of a table by their keys, each as its row reads it. */
+/** The parsed settings type for a table. */
 export type SettingsOf<Table extends Readonly<Record<string, Row>>> = {
   readonly [Name in keyof Table as Table[Name]['key']]: ValueOf<Table[Name]>;
 };

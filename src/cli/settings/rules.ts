@@ -1,6 +1,6 @@
 /**
- * What settings must not be together. Closed by default, at every door: what others than this machine
- * can reach wants a proof from whoever comes, unless the operator says explicitly that it need not.
+ * Rules for combinations of settings. Nodes are secure by default: any interface reachable from other machines requires
+ * authentication, unless the operator explicitly opts out.
  */
 import { isLoopbackHost } from '../../api/doors/http-guard.ts';
 import { parseNatsAddress } from '../../api/doors/nats-address.ts';
@@ -9,7 +9,7 @@ import type { NatsDoor } from '../../cluster/nats-door.ts';
 import type { NodeCommand } from './row.ts';
 import { type NodeSettings, SETTINGS } from './table.ts';
 
-/** Settings that could not be read are absent, and break no rule. */
+/** Settings that failed to parse are absent, and violate no rule. */
 export function brokenRules(node: NodeCommand, settings: Partial<NodeSettings>): Fault[] {
   return [
     ...openHttp(settings),
@@ -28,7 +28,7 @@ function loneKey({ clusterKeyFile, otherClusterKeyFile = '' }: Partial<NodeSetti
   return [{ field: 'cluster-key-file', value: undefined, allowed: 'the key that this node proves itself by', message }];
 }
 
-/** Jobs that ask for another value than the node's own would never find it. */
+/** The `server` and `version` tags are set by the node and cannot be overridden. */
 function ownTags({ tags = {} }: Partial<NodeSettings>): Fault[] {
   const own = ['server', 'version'].filter((name) => Object.hasOwn(tags, name));
   return own.map((name) => ({
@@ -41,20 +41,20 @@ function ownTags({ tags = {} }: Partial<NodeSettings>): Fault[] {
 
 function openHttp({ http, apiTokenFile, insecureNoAuth, join = [] }: Partial<NodeSettings>): Fault[] {
   if (http === undefined || http === null || isLoopbackHost(http.host)) return [];
-  // With `join` the token follows from the cluster key.
+  // With `join`, the token is derived from the cluster key.
   if (insecureNoAuth === true || apiTokenFile !== '' || join.length > 0) return [];
   const message = 'is not loopback: give --api-token-file, or say --insecure-no-auth to let everybody in';
   return [{ field: 'http-addr', value: `${http.host}:${http.port}`, allowed: '127.0.0.1, ::1 or localhost', message }];
 }
 
-/** An agent tells no address unless it answers there. */
+/** An agent can advertise an address only if it serves HTTP. */
 function unheard({ http, advertise }: Partial<NodeSettings>): Fault[] {
   if (http !== null || advertise === undefined || advertise === null) return [];
   const message = 'must be given, since advertise-addr is';
   return [{ field: 'http-addr', value: undefined, allowed: '--http-addr and --advertise-addr, or neither', message }];
 }
 
-/** Nodes of a cluster meet at the NATS of an operator, or at that of their servers. */
+/** A cluster uses either an external NATS or the one that its servers manage. */
 function oneNats(node: NodeCommand, settings: Partial<NodeSettings>): Fault[] {
   const { join, natsUrl, natsPeers, natsUser = '', natsCreds = '', natsPasswordFile = '', clusterKeyFile } = settings;
   if (node === 'dev' || natsUrl === undefined || natsPeers === undefined || join === undefined) return [];
@@ -119,7 +119,7 @@ function incompletePairs(settings: Partial<NodeSettings>): Fault[] {
   return PAIRS.flatMap(([left, leftKey, right, rightKey]) => {
     const [hasLeft, hasRight] = [settings[leftKey] !== '', settings[rightKey] !== ''];
     if (hasLeft === hasRight || settings[leftKey] === undefined || settings[rightKey] === undefined) return [];
-    // `oneNats` refuses both.
+    // `checkNatsMode` already rejects both.
     if (left === 'nats-user' && [...(settings.natsPeers ?? []), ...(settings.join ?? [])].length > 0) return [];
     const [given, missing] = hasLeft ? [left, right] : [right, left];
     const allowed = `--${left} and --${right} together, or neither`;

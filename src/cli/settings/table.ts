@@ -1,6 +1,6 @@
 /**
- * Which settings there are: one row each, with its default for every command that takes it. Help, documents and checks
- * are made from these rows, and the type of the settings. An empty text stands for none.
+ * The table of node settings, with a default for each command that accepts them. Help, reference, validation and the
+ * settings type are all generated from it. An empty string means none.
  */
 import { LOG_LEVELS } from '../../base/pino-log.ts';
 import { unknownZone } from '../../jobs/zone-names.ts';
@@ -16,15 +16,15 @@ export interface HttpAddress {
   readonly port: number;
 }
 
-/** Most jobs wait for something else than a processor: a disk, a database, another machine. */
+/** Most jobs wait for I/O rather than for a CPU. */
 export const SLOTS_PER_PROCESSOR = 16;
 
-/** Words in place of a default. */
+/** Markers for computed defaults, shown as they are in the help. */
 export const PROCESSORS = `${SLOTS_PER_PROCESSOR} × processors`;
 export const HOST_NAME = 'the short host name';
 export const DATA_DIRECTORY = '/var/lib/carillon, or ~/.local/state/carillon for other users than root';
 
-/** By name, in the order of the help. */
+/** In help order. */
 export const SETTINGS = {
   'node-name': {
     key: 'nodeName',
@@ -281,9 +281,9 @@ export const SETTINGS = {
   ...MESSAGE_SETTINGS,
 } as const satisfies Record<string, Row>;
 
-/** Of any node; what its command does not take has the default of another command. */
+/** Settings that the running command does not accept have another command's default. */
 export type NodeSettings = SettingsOf<typeof SETTINGS> & {
-  /** Names of those that a flag, a variable or the file gave. */
+  /** The names of the settings that were set explicitly. */
   readonly given: ReadonlySet<string>;
 };
 export type SettingRow = Row & { readonly key: Exclude<keyof NodeSettings, 'given'> };
@@ -294,7 +294,7 @@ export function variableOf(name: string): string {
   return `CARILLON_${name.toUpperCase().replaceAll('-', '_')}`;
 }
 
-/** The rows that a command takes, with its own default. */
+/** Returns the settings that a command accepts, each with its default. */
 export function settingsFor(node: NodeCommand): readonly (readonly [SettingName, SettingRow, string])[] {
   return (Object.entries(SETTINGS) as [SettingName, SettingRow][]).flatMap(([name, row]) => {
     const standard = row.standards[node];

@@ -1,4 +1,4 @@
-/** Settings of metrics and traces. Those that Dkron has are called as there. */
+/** Settings for metrics and traces. Those that Dkron also has keep its names. */
 import { everywhere, flag, type Row, served } from './row.ts';
 import { integer, readDatadogTags, readReachableAddress, readWebAddress } from './text.ts';
 

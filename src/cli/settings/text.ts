@@ -1,5 +1,6 @@
 /**
- * How the text of a setting is read. Undefined: not allowed. Blanks around a value count only where they could be meant, as in a path.
+ * Parsers for setting values. Each returns undefined for invalid input. Surrounding whitespace is ignored unless it
+ * could be significant, as in a path.
  */
 import { parseNatsAddress } from '../../api/doors/nats-address.ts';
 import { parseNatsUrl } from '../../base/nats-url.ts';
@@ -16,7 +17,7 @@ export function readYesNo(text: string): boolean | undefined {
   return word === undefined ? undefined : word === 'true';
 }
 
-/** An IPv6 host stands in brackets. Without a host all addresses of the machine are meant, as in Go: `:8080`. */
+/** An IPv6 host is written in brackets. An empty host (`:8080`) means all interfaces, as in Go. */
 export function readAddress(text: string): { readonly host: string; readonly port: number } | undefined {
   const match = /^(?:\[([0-9a-fA-F:]+)\]|([^:\s]*)):([0-9]{1,5})$/.exec(text.trim());
   const port = Number(match?.[3]);
@@ -24,13 +25,13 @@ export function readAddress(text: string): { readonly host: string; readonly por
   return host === undefined || port > 65_535 ? undefined : { host: host || '::', port };
 }
 
-/** One that somebody else can ask: with a host and a port. */
+/** Requires an explicit host and a nonzero port. */
 export function readReachableAddress(text: string): ReturnType<typeof readAddress> {
   const address = readAddress(text);
   return address?.port === 0 || text.trim().startsWith(':') ? undefined : address;
 }
 
-/** One tag a line, or separated by commas in a variable. */
+/** Tags are separated by newlines or commas. */
 export function readTags(text: string): Readonly<Record<string, string>> | undefined {
   const tags: [string, string][] = [];
   for (const part of text.split(/[\n,]/)) {
@@ -42,35 +43,35 @@ export function readTags(text: string): Readonly<Record<string, string>> | undef
   return Object.fromEntries(tags);
 }
 
-/** Of a web page; without the slash at its end. */
+/** Parses an HTTP or HTTPS URL and drops trailing slashes. */
 export function readWebAddress(text: string): string | undefined {
   const address = text.trim().replace(/\/+$/, '');
   return address === '' || (/^https?:\/\//i.test(address) && URL.canParse(address)) ? address : undefined;
 }
 
-/** As Datadog writes them, `env:prod`; with `=` they mean the same. One a line, or separated by commas. */
+/** Accepts `env:prod` or `env=prod`, separated by newlines or commas. */
 export function readDatadogTags(text: string): readonly string[] | undefined {
   const tags = text.split(/[\n,]/).flatMap((part) => part.trim() || []);
   if (tags.some((tag) => /[|#\s]/.test(tag))) return undefined;
   return tags.map((tag) => (tag.includes(':') ? tag : tag.replace('=', ':')));
 }
 
-/** Separated by commas, or one a line as a list in the settings file comes. */
+/** URLs are separated by commas, or by newlines if they come from a list in the settings file. */
 export function readNatsUrl(text: string): string | undefined {
   const url = text.replaceAll('\n', ',');
   try {
     if (url !== '') parseNatsAddress(url);
     return url;
   } catch {
-    // What is wrong is told with what is allowed; its own message would show a password that stands in the address.
+    // Drop the parser's message, which could reveal a password in the URL.
     return undefined;
   }
 }
 
-/** Not that of NATS, which may run on the same machine: Debian starts one with its package. */
+/** Differs from the NATS default, because Debian's package starts a `nats-server` on that port. */
 export const JOIN_PORT = 4_280;
 
-/** As `readPeers`, with a port of our own. */
+/** Like `readPeers`, but defaults to `JOIN_PORT`. */
 export function readJoin(text: string): readonly string[] | undefined {
   const hosts = hostsIn(text).map((host) => (/^([^:]+|\[.*\])$/.test(host) ? `${host}:${JOIN_PORT}` : host));
   return readPeers(hosts.join());
@@ -80,7 +81,7 @@ function hostsIn(text: string): string[] {
   return text.split(/[\s,]+/).filter((host) => host !== '');
 }
 
-/** `host:port` of each; `s1, s2` means port 4222 of both. */
+/** Returns each peer's `host:port`. The port defaults to 4222. */
 export function readPeers(text: string): readonly string[] | undefined {
   const hosts = hostsIn(text);
   if (hosts.length === 0) return [];
@@ -88,7 +89,7 @@ export function readPeers(text: string): readonly string[] | undefined {
   return user === undefined && !hosts.some((host) => host.includes('/')) ? servers : undefined;
 }
 
-/** In any letter case. */
+/** Case-insensitive. */
 export function oneOf<const Value extends string>(values: readonly Value[]): (text: string) => Value | undefined {
   return (text) => values.find((value) => value === text.trim().toLowerCase());
 }
@@ -100,7 +101,7 @@ export function integer(low: number, high: number): (text: string) => number | u
   };
 }
 
-/** In ms, both ends allowed. */
+/** Returns milliseconds. Both bounds are inclusive. */
 export function duration(lowMs: number, highMs: number): (text: string) => number | undefined {
   return (text) => {
     const ms = parseDuration(text.trim());
