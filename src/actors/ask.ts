@@ -6,12 +6,12 @@ import { Ring } from './ring.ts';
 
 export type AskFailureCode = Extract<AskOutcome<never>, { readonly type: 'failed' }>['code'];
 
-/** The asks that wait for one target, by id: a local actor, or everything behind a link. */
+/** The pending asks to one target (a local actor or a thread link), by ID. */
 export type AskGroup = Map<number, PendingAsk>;
 
 type Done = (outcome: AskOutcome<never>) => void;
 
-/** For code at the edge that lives in promises. Never rejects: failures are values. */
+/** `ask` as a promise, for code outside actors. Never rejects: failures are values. */
 export function askPromise<Message, Answer>(
   ref: ActorRef<Message, Answer>,
   message: Message,
@@ -23,9 +23,8 @@ export function askPromise<Message, Answer>(
 }
 
 /**
- * The pending asks of one system. Each has exactly one outcome: the first of answer, deadline, and loss of the
- * target. Outcomes are handed over between messages, never inside of `ask` or `reply`. At `capacity` an ask fails at
- * once with `mailbox-full`.
+ * An actor system's pending asks. Each settles exactly once: by response, deadline or loss of the target. Outcomes are
+ * delivered between messages, never inside `ask` or `reply`. At `capacity`, an ask fails with `mailbox-full`.
  */
 export class AskTable {
   readonly capacity: number;
@@ -36,7 +35,7 @@ export class AskTable {
   #pendingCount = 0;
   #nextId = 1;
 
-  /** `wake` is called when there is something for `handOver` to do. */
+  /** `wake` is called when `handOver` has work. */
   constructor(options: {
     readonly clock: Clock;
     readonly log: Log;
@@ -53,12 +52,12 @@ export class AskTable {
     return this.#pendingCount;
   }
 
-  /** What waits for `handOver`. */
+  /** The number of outcomes waiting for `handOver`. */
   get settledCount(): number {
     return this.#settled.size;
   }
 
-  /** Undefined at the bound: the ask has failed already. */
+  /** Returns undefined if the table is full; the ask has then already failed. */
   open(group: AskGroup, target: string, deadlineMs: number, done: Done): PendingAsk | undefined {
     if (this.#pendingCount >= this.capacity) {
       const message = `${target} was not asked: ${this.capacity} asks of this thread are pending; ask less at a time`;
@@ -77,13 +76,13 @@ export class AskTable {
     return ask;
   }
 
-  /** Calls `done` of all asks that are settled. */
+  /** Calls `done` for every settled ask. */
   handOver(): void {
     for (let settled = this.#settled.shift(); settled !== undefined; settled = this.#settled.shift()) {
       try {
         settled.done(settled.outcome);
       } catch (error) {
-        // The one who asked failed, neither the actor that answered nor this loop may suffer for it.
+        // A failing callback must not affect the responding actor or the other callbacks.
         this.#log.error('what an asker did with the outcome of an ask threw', { error: describeError(error) });
       }
     }
@@ -109,7 +108,7 @@ export class PendingAsk {
     this.#settle = settle;
   }
 
-  /** What the asked actor gets as `reply`; bound, since it may be kept and called later. */
+  /** Passed to the target actor. Bound, because the actor may keep it and call it later. */
   readonly reply = (answer: unknown): void => {
     this.settle({ type: 'answer', answer: answer as never });
   };
@@ -138,7 +137,7 @@ interface SettledAsk {
   readonly outcome: AskOutcome<never>;
 }
 
-/** An error as one log field: the stack, which opens with the message; but where a disk failed the place says nothing. */
+/** Formats an error for a log field: its stack, or only its message for a disk failure, where the stack is useless. */
 export function describeError(error: unknown): string {
   if (error instanceof CodedError && error.code === 'storage-failed') return error.message;
   return stackOf(error);

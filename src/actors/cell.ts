@@ -11,32 +11,32 @@ export interface CellHost extends Surroundings {
   readonly thread: string;
   readonly asks: AskTable;
   readonly deadLetters: DeadLetters;
-  /** Monotonic time for a message that comes now; within a turn it may lag by a burst. */
+  /** The monotonic time for a new message. Within a turn it may lag by one burst. */
   stampMs(): number;
-  /** The cell has messages to handle. */
+  /** Schedules a cell that has messages. */
   wake(cell: Cell): void;
-  /** The cell has stopped. */
+  /** Unregisters a stopped cell. */
   forget(cell: Cell): void;
   stopProcess(error: unknown, address: string): void;
 }
 
-/** A message from outside, with the ask that it belongs to (if any) and when it came. */
+/** A mailbox item: the message, its ask if any, and its arrival time. */
 interface Letter {
   readonly message: unknown;
   readonly ask: PendingAsk | undefined;
   readonly stampMs: number;
 }
 
-/** The place of one actor in its system, and the ref to it. Both outlive the actor: who sends then is told. */
+/** Holds an actor and its mailbox, and serves as its ref. Once it stops, sends become dead letters and asks fail. */
 export class Cell implements ActorRef<unknown, unknown> {
   readonly name: string;
   readonly address: string;
-  /** Whether the cell stands in the system's round of cells with messages. */
+  /** Whether the cell is in the system's run queue. */
   isQueued = false;
   readonly #host: CellHost;
   readonly #mailbox = new Ring<Letter>();
   readonly #capacity: number;
-  /** Bounded by what the actor orders itself: its timers and asks. They come ahead of the mailbox. */
+  /** The actor's timer messages and ask outcomes, which go before the mailbox. Only the actor itself limits them. */
   readonly #ownMessages = new Ring<OwnMessage>();
   readonly #asks: AskGroup = new Map();
   readonly #context: OwnContext;
@@ -44,7 +44,7 @@ export class Cell implements ActorRef<unknown, unknown> {
   #isStopped = false;
   #isReceiving = false;
 
-  /** Makes the actor. What `create` throws goes to the caller. */
+  /** Creates the actor. An exception from `create` propagates to the caller. */
   constructor(host: CellHost, { name, create, mailboxCapacity = MAILBOX_CAPACITY }: ActorSpec<unknown, unknown>) {
     this.#host = host;
     this.name = name;
@@ -87,7 +87,7 @@ export class Cell implements ActorRef<unknown, unknown> {
       ask.fail('mailbox-full', `${this.address} has ${this.#capacity} messages waiting; try again later`);
   }
 
-  /** Handles at most `limit` messages, and says how many it took. */
+  /** Handles up to `limit` messages and returns how many. */
   run(limit: number): number {
     let taken = 0;
     while (taken < limit && !this.#isStopped) {
@@ -102,14 +102,14 @@ export class Cell implements ActorRef<unknown, unknown> {
     return taken;
   }
 
-  /** Stops the actor: at once, or, if called from its own `receive`, when that returns. */
+  /** Stops the actor immediately or, if called from its own `receive`, when that returns. */
   stop(): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
     if (!this.#isReceiving) this.#finishStop();
   }
 
-  /** False: the mailbox is full. */
+  /** Returns false if the mailbox is full. */
   #take(message: unknown, ask?: PendingAsk): boolean {
     if (this.#mailbox.size >= this.#capacity) return false;
     this.#mailbox.push({ message, ask, stampMs: this.#host.stampMs() });
@@ -162,7 +162,7 @@ export class Cell implements ActorRef<unknown, unknown> {
 
 function ignoreAnswer(): void {}
 
-/** A message that an actor ordered for itself: a timer, or the outcome of an ask. */
+/** A timer message or an ask outcome. */
 interface OwnMessage {
   readonly message: unknown;
   isCancelled: boolean;
@@ -170,7 +170,7 @@ interface OwnMessage {
 
 export type Surroundings = Pick<ActorContext<unknown>, 'clock' | 'random' | 'log' | 'metrics'>;
 
-/** What an actor gets with it into its life, and all that ends with that. */
+/** An actor's context. Ending it cancels the actor's timers and discards the outcomes of its asks. */
 class OwnContext implements ActorContext<unknown, unknown> {
   readonly self: ActorRef<unknown, unknown>;
   readonly clock: Surroundings['clock'];
@@ -203,7 +203,7 @@ class OwnContext implements ActorContext<unknown, unknown> {
     };
     const timer = this.clock.after(delayMs, deliver, looseMs);
     this.#timers.add(timer);
-    // Cancelling also takes back a message that is due but not yet handled, so no actor meets a timer it cancelled.
+    // Cancelling also discards a message that is already queued, so an actor never sees a timer it cancelled.
     return {
       cancel: () => {
         own.isCancelled = true;

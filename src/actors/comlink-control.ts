@@ -1,8 +1,8 @@
 /**
- * The control calls to a worker thread, over comlink on a port of their own. comlink alone would leave a call pending
- * for ever when the thread dies and would strip an error of its code. So each call here races against the thread's
- * death and a deadline, and outcomes cross as values. The adapter listens as Node does: for a listener as in browsers Node
- * loads the code of `fetch`, with 10 MB of memory for each thread.
+ * Start and stop calls to a worker thread, using comlink on a dedicated port. Plain comlink would hang if the thread
+ * died and would drop error codes, so each call races against the thread's death and a deadline, and errors are passed
+ * as values. It uses comlink's Node adapter, because a browser-style listener makes Node load `fetch`, at 10 MB per
+ * thread.
  */
 import type { MessagePort } from 'node:worker_threads';
 import { expose, type Remote, wrap } from 'comlink';
@@ -10,13 +10,12 @@ import nodeEndpoint from 'comlink/dist/esm/node-adapter.mjs';
 import { CodedError, type ErrorCode, type Fault } from '../base/errors.ts';
 import type { Clock } from '../base/time.ts';
 
-/** What a thread lets others do to it. */
 export interface ThreadControls<Config> {
   start(config: Config): void | Promise<void>;
   stop(): void | Promise<void>;
 }
 
-/** The thread's end: answers control calls until the port closes. */
+/** The worker's side: answers control calls until the port closes. */
 export function exposeThreadControls<Config>(controls: ThreadControls<Config>, port: MessagePort): void {
   const api: ControlApi<Config> = {
     start: (config) => outcomeOf(() => controls.start(config)),
@@ -25,7 +24,7 @@ export function exposeThreadControls<Config>(controls: ThreadControls<Config>, p
   expose(api, nodeEndpoint(port));
 }
 
-/** The caller's end. Every call settles: with its value, or with a `CodedError`. */
+/** The caller's side. Every call settles, with a value or a `CodedError`. */
 export class ThreadControl<Config> {
   readonly #thread: string;
   readonly #clock: Clock;
@@ -40,7 +39,7 @@ export class ThreadControl<Config> {
   }
 
   start(config: Config, deadlineMs: number): Promise<void> {
-    // The types of comlink cannot tell that a plain config crosses as it is.
+    // comlink's types cannot tell that a plain config is passed unchanged.
     const api = this.#api as unknown as ControlApi<Config>;
     return this.#call('start', () => api.start(config), deadlineMs);
   }
@@ -49,7 +48,7 @@ export class ThreadControl<Config> {
     return this.#call('stop', () => this.#api.stop(), deadlineMs);
   }
 
-  /** The thread is gone: all calls under way, and all later ones, fail with `thread-died`. */
+  /** Fails all pending and later calls with `thread-died`. */
   fail(reason: string): void {
     if (this.#death !== undefined) return;
     this.#death = new CodedError('thread-died', reason);

@@ -1,4 +1,4 @@
-/** The package has the types of this file where TypeScript does not look. */
+/** comlink ships this module's types where TypeScript does not find them. */
 declare module 'comlink/dist/esm/node-adapter.mjs' {
   import type { MessagePort } from 'node:worker_threads';
   import type { Endpoint } from 'comlink';

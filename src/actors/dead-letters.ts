@@ -4,15 +4,15 @@ import type { Clock } from '../base/time.ts';
 
 const LOG_LINES_PER_MINUTE = 6;
 
-/** A message that reached nobody, and whose sender is not told: asks are not among them, they have an outcome. */
+/** An undeliverable message, whose sender is not notified. A failed ask gets an outcome instead. */
 export interface DeadLetter {
-  /** `<thread>/<name>` of the actor that should have got it. */
+  /** The intended recipient, as `<thread>/<name>`. */
   readonly address: string;
   readonly message: unknown;
   readonly reason: 'stopped' | 'mailbox-full' | 'link-full' | 'thread-died' | 'not-cloneable';
 }
 
-/** Counts every dead letter, logs at most six lines a minute, and keeps none. */
+/** Counts dead letters and logs at most six a minute. It does not keep them. */
 export class DeadLetters {
   readonly #log: Log;
   readonly #metrics: Metrics;
@@ -30,7 +30,7 @@ export class DeadLetters {
     this.#listener = options.onDeadLetter;
   }
 
-  /** All actors stop: what still comes for them is no fault, and not logged. */
+  /** Stops logging, because dead letters are expected during shutdown. */
   expect(): void {
     this.#isExpected = true;
   }

@@ -1,7 +1,7 @@
-/** A power of two, as each later length. */
+/** Must be a power of two. */
 const FIRST_LENGTH = 16;
 
-/** A first-in, first-out queue without a bound of its own: whoever holds one says what bounds it. */
+/** A FIFO queue on a growing ring buffer. Its owner must limit its size. */
 export class Ring<Item> {
   #items: (Item | undefined)[] = new Array<Item | undefined>(FIRST_LENGTH);
   #head = 0;
@@ -11,7 +11,7 @@ export class Ring<Item> {
     return this.#size;
   }
 
-  /** What `shift` takes next. */
+  /** The item that `shift` would return. */
   get head(): Item | undefined {
     return this.#items[this.#head];
   }

@@ -1,10 +1,7 @@
 import { runLooseTimers } from '../base/system-clock.ts';
 import type { Turns } from './system.ts';
 
-/**
- * Turns of Node's event loop. An immediate runs after the I/O of the same round and before the next timers, so a
- * system with endless work gets slice after slice and still starves neither sockets nor timers.
- */
+/** Schedules turns with `setImmediate`, so that a busy actor system starves neither I/O nor timers. */
 export const systemTurns: Turns = {
   schedule(run: () => void): void {
     setImmediate(takeTurn, run);

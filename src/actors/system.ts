@@ -8,29 +8,29 @@ import { Cell, type CellHost } from './cell.ts';
 import { type DeadLetter, DeadLetters } from './dead-letters.ts';
 import { Ring } from './ring.ts';
 
-/** An actor with a long mailbox gives way to the others after so many messages. */
+/** An actor yields to the others after this many messages. */
 const BURST_MESSAGES = 64;
-/** A turn ends after so long, or so many messages, whichever is first: then I/O and timers get theirs. */
+/** A turn yields to I/O and timers after this much time or this many messages, whichever comes first. */
 const TURN_MS = 5;
 const TURN_MESSAGES = 20_000;
 const PENDING_ASKS_MAX = 100_000;
 
 export interface ActorSystemOptions {
-  /** The thread's name: the first part of its actors' addresses. */
+  /** The thread's name, which prefixes its actors' addresses. */
   readonly thread: string;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
   readonly metrics: Metrics;
   readonly turns: Turns;
-  /** The end of the process is due. The system has halted by then: none of its actors gets another message. */
+  /** Called when an actor has failed and the process must exit. The system has already stopped delivering messages. */
   readonly onStopProcess: (error: unknown, actorAddress: string) => void;
   readonly onDeadLetter?: (letter: DeadLetter) => void;
-  /** Default 100,000; an ask beyond it fails at once with `mailbox-full`. */
+  /** Further asks fail with `mailbox-full`. Default 100,000. */
   readonly pendingAsksMax?: number;
 }
 
-/** The actors of one thread: their registry, and the turns in which they get their messages. */
+/** The registry and scheduler for one thread's actors. */
 export class ActorSystem {
   readonly thread: string;
   readonly clock: Clock;
@@ -80,39 +80,39 @@ export class ActorSystem {
     };
   }
 
-  /** Makes the actor at once; what its `create` throws goes to the caller. */
+  /** Creates the actor synchronously. An exception from `create` propagates to the caller. */
   spawn<Message, Answer = never>(spec: ActorSpec<Message, Answer>): ActorRef<Message, Answer> {
     assert.match(spec.name, /^[a-z0-9-]+$/, `actor name '${spec.name}': use a-z, 0-9 and -`);
     assert(!this.#cells.has(spec.name), `actor '${spec.name}' exists already on thread '${this.thread}'`);
     assert((spec.mailboxCapacity ?? 1) >= 1, `actor '${spec.name}': a mailbox holds at least 1 message`);
-    // From here on the types of its messages are known to the ref alone.
+    // From here on, only the ref carries the message types.
     const cell = new Cell(this.#host, spec as unknown as ActorSpec<unknown, unknown>);
     this.#cells.set(cell.name, cell);
     return cell as ActorRef<unknown, unknown> as ActorRef<Message, Answer>;
   }
 
-  /** For the links to other threads, which carry messages of any type. */
+  /** For thread links, which carry untyped messages. */
   findCell(name: string): Cell | undefined {
     return this.#cells.get(name);
   }
 
-  /** Stops all actors, the youngest first. What waits in a mailbox becomes dead letters, its askers get `stopped`. */
+  /** Stops all actors, newest first. Queued sends become dead letters, and pending asks fail with `stopped`. */
   stopAll(): void {
     this.deadLetters.expect();
     for (const cell of [...this.#cells.values()].reverse()) cell.stop();
   }
 
-  /** An actor has failed: none works any more, and the process ends. */
+  /** True once an actor has failed. No more messages are delivered. */
   get isHalted(): boolean {
     return this.#isHalted;
   }
 
-  /** Messages that wait for any actor. */
+  /** The number of queued messages across all actors. */
   get depth(): number {
     return [...this.#cells.values()].reduce((sum, cell) => sum + cell.depth, 0);
   }
 
-  /** Measures all mailboxes, the age being that of the oldest message; called when somebody wants to read it. */
+  /** Records each mailbox's depth and the age of its oldest message. Called when metrics are read. */
   sample(): void {
     const nowMs = this.clock.monotonic();
     for (const cell of this.#cells.values()) {
@@ -122,7 +122,7 @@ export class ActorSystem {
     }
   }
 
-  /** Calls `run` once at the end of this turn, or of the next if none is being taken. */
+  /** Calls `run` once at the end of the current turn or, between turns, of the next. */
   atTurnEnd(run: () => void): void {
     this.#turnEnds.push(run);
     this.#wake();
@@ -134,7 +134,7 @@ export class ActorSystem {
     this.#turns.schedule(this.#takeTurn);
   }
 
-  /** Bound once, so that scheduling a turn makes no closure. */
+  /** Bound once, so that scheduling a turn allocates no closure. */
   readonly #takeTurn = (): void => {
     this.#isScheduled = false;
     if (this.#isHalted) return;
@@ -148,7 +148,7 @@ export class ActorSystem {
     if (this.#runnable.size > 0 || this.#turnEnds.size > 0 || this.asks.settledCount > 0) this.#wake();
   };
 
-  /** One burst for each cell in turn, round after round. */
+  /** Runs the cells round-robin, one burst each. */
   #deliver(): void {
     this.#turnNowMs = this.clock.monotonic();
     const endMs = this.#turnNowMs + TURN_MS;
@@ -167,11 +167,10 @@ export class ActorSystem {
 }
 
 /**
- * The port through which an actor system gets its turns. In a turn it delivers messages for some milliseconds, and
- * asks for the next turn if there are more. Production uses `system-turns.ts`, tests and the simulator
- * `virtual-turns.ts`.
+ * Schedules an actor system's turns, in each of which it delivers messages for a few milliseconds. Production uses
+ * `system-turns.ts`; tests and the simulator use `virtual-turns.ts`.
  */
 export interface Turns {
-  /** Calls `run` once, soon, and never before the caller has returned. */
+  /** Calls `run` once, soon, and never synchronously. */
   schedule(run: () => void): void;
 }

@@ -8,16 +8,16 @@ import { ActorSystem } from './system.ts';
 import { systemTurns } from './system-turns.ts';
 import { ThreadLink } from './thread-link.ts';
 
-/** What a thread gets with it into the world. */
+/** A thread's `workerData`. */
 export interface ThreadData {
   readonly thread: string;
-  /** The thread that started this one. */
+  /** The parent thread's name. */
   readonly peer: string;
   readonly linkPort: MessagePort;
   readonly controlPort: MessagePort;
 }
 
-/** The last words of a thread whose actor asked for the end of the process. */
+/** Sent to the parent when an actor has failed and the process must exit. */
 export interface StopProcessNotice {
   readonly type: 'stop-process';
   readonly address: string;
@@ -28,13 +28,13 @@ export interface StopProcessNotice {
 export interface ThreadHandlers<Config> {
   readonly log: Log;
   readonly metrics: Metrics;
-  /** Spawns the thread's actors. Messages for them wait until this is done; what it throws is what `start` gives. */
+  /** Spawns the thread's actors; messages for them wait until it returns. An exception rejects `WorkerThread.start`. */
   start(config: Config, system: ActorSystem, link: ThreadLink): void | Promise<void>;
   /** Called before the actors are stopped. */
   stop(): void | Promise<void>;
 }
 
-/** Makes this worker thread one that `WorkerThread` can start, ask and stop. A `.worker.ts` file calls it once. */
+/** The worker's side of `WorkerThread`. A `.worker.ts` file calls it once. */
 export function serveThread<Config>(handlers: ThreadHandlers<Config>): void {
   const data = workerData as ThreadData | undefined;
   const parent = parentPort;
@@ -56,8 +56,8 @@ export function serveThread<Config>(handlers: ThreadHandlers<Config>): void {
         code,
         message: describeError(error),
       } satisfies StopProcessNotice);
-      // The thread that started this one ends the process. This one stays, halted, for what it has opened may be in use
-      // there; unless nobody ends it.
+      // The parent ends the process. This thread stays, halted, because the parent may be using resources opened here.
+      // The timer is a fallback.
       setTimeout(() => process.exit(1), LINGER_MS);
     },
   });
@@ -71,7 +71,7 @@ export function serveThread<Config>(handlers: ThreadHandlers<Config>): void {
       stop: async () => {
         await handlers.stop();
         system.stopAll();
-        // After this turn the answers that were still owed are posted, and nothing keeps the thread alive.
+        // Pending responses are posted at the end of this turn. After that, nothing keeps the thread alive.
         system.atTurnEnd(() => {
           link.end(`thread ${data.thread} has stopped`);
           data.controlPort.close();
@@ -82,5 +82,5 @@ export function serveThread<Config>(handlers: ThreadHandlers<Config>): void {
   );
 }
 
-/** Longer than the other thread takes to end the process. */
+/** Longer than the parent needs to end the process. */
 const LINGER_MS = 2_500;

@@ -4,10 +4,10 @@ import { type AskGroup, describeError, failAll } from './ask.ts';
 import type { DeadLetter } from './dead-letters.ts';
 import type { ActorSystem } from './system.ts';
 
-/** Sends and asks that may be under way to the other thread, not yet in a mailbox there. */
+/** The maximum number of sends and asks in transit to the other thread. */
 const CREDIT_MAX = 10_000;
 
-/** What one thread says to another. The side that asks gives the ids. */
+/** The asking side assigns the IDs. */
 export type LinkMessage =
   | { readonly type: 'send'; readonly to: string; readonly message: unknown }
   | {
@@ -19,10 +19,10 @@ export type LinkMessage =
     }
   | { readonly type: 'answer'; readonly id: number; readonly outcome: AskOutcome<unknown> };
 
-/** All that one thread has to say in a turn, in one `postMessage`. */
+/** One turn's messages, sent in a single `postMessage`. */
 export interface LinkBatch {
   readonly messages: readonly LinkMessage[];
-  /** How many sends and asks of the other side have reached a mailbox (or a dead letter) since the last batch. */
+  /** Returned credit: how many of the peer's sends and asks were delivered or dropped since the last batch. */
   readonly takenCount: number;
 }
 
@@ -37,29 +37,29 @@ export interface ThreadLinkOptions {
   readonly system: ActorSystem;
   /** The other thread's name. */
   readonly peer: string;
-  /** What is posted waits in it until the other side listens. */
+  /** Buffers posted messages until the peer listens. */
   readonly port: LinkPort;
-  /** Default 10,000. Beyond it a send is a dead letter and an ask fails with `mailbox-full`. */
+  /** Without credit, a send becomes a dead letter and an ask fails with `mailbox-full`. Default 10,000. */
   readonly creditMax?: number;
 }
 
 /**
- * One end of the link between two threads. What is under way is bounded: sends and asks by credit, which the other side
- * gives back as it takes them; answers by the asks of the other side. Credit rides along with messages; alone it goes only
- * when a good part of it is owed, since a post costs as much as an answer.
+ * One end of the link between two threads, with credit-based flow control. Each send or ask uses one credit, which the
+ * peer returns on delivery; responses are bounded by the asks. Credit is piggybacked on messages, and posted on its own
+ * only when enough has built up, since each post is costly.
  */
 export class ThreadLink {
   readonly peer: string;
   readonly #system: ActorSystem;
   readonly #port: LinkPort;
   readonly #creditMax: number;
-  /** Asks of this thread that the other has not answered. */
+  /** This thread's unanswered asks. */
   readonly #asks: AskGroup = new Map();
   #outbox: LinkMessage[] = [];
   #credit: number;
   #takenCount = 0;
   #isFlushDue = false;
-  /** Why nothing goes over the link any more; null while it stands. */
+  /** Why the link ended, or null while it is open. */
   #endReason: string | null = null;
 
   constructor({ system, peer, port, creditMax = CREDIT_MAX }: ThreadLinkOptions) {
@@ -70,7 +70,7 @@ export class ThreadLink {
     this.#credit = creditMax;
   }
 
-  /** A ref to an actor of the other thread, whether or not it exists yet. */
+  /** Returns a ref to an actor in the other thread, which need not exist yet. */
   ref<Message, Answer = never>(name: string): ActorRef<Message, Answer> {
     const ref: ActorRef<unknown, unknown> = {
       address: `${this.peer}/${name}`,
@@ -80,12 +80,12 @@ export class ThreadLink {
     return ref as ActorRef<Message, Answer>;
   }
 
-  /** Takes in what the other side posts; to be called when the actors of this side are there. */
+  /** Starts receiving. Call once this thread's actors exist. */
   listen(): void {
     this.#port.on('message', (batch) => this.receive(batch));
   }
 
-  /** Also for what is left in the port of a thread that has died. */
+  /** Also used to drain the port of a dead thread. */
   receive({ messages, takenCount }: LinkBatch): void {
     if (this.#endReason !== null) return;
     this.#credit += takenCount;
@@ -93,7 +93,7 @@ export class ThreadLink {
     if (this.#takenCount > this.#creditMax / 32) this.#flushLater();
   }
 
-  /** Posts what is still to be said. From here on sends are dead letters, and asks fail with `thread-died`. */
+  /** Flushes and closes the link. Later sends become dead letters, and asks fail with `thread-died`. */
   end(reason: string): void {
     if (this.#endReason !== null) return;
     this.#flush();
@@ -150,7 +150,7 @@ export class ThreadLink {
     this.#post(message);
   }
 
-  /** At the end of the turn, together with all that comes until then. */
+  /** Queues the message for the batch posted at the end of the turn. */
   #post(message: LinkMessage): void {
     if (this.#endReason !== null) return;
     this.#outbox.push(message);
@@ -173,13 +173,13 @@ export class ThreadLink {
     try {
       this.#port.postMessage({ messages, takenCount });
     } catch {
-      // Cloning failed for one of them, and none was posted: find out which.
+      // One message could not be cloned, so none was posted. Post them one by one.
       this.#port.postMessage({ messages: [], takenCount });
       for (const message of messages) this.#postAlone(message);
     }
   }
 
-  /** A message that is no plain data is a mistake of ours. It costs itself, not those that shared its batch. */
+  /** A message that cannot be cloned is a bug. Only that message fails, not the rest of its batch. */
   #postAlone(message: LinkMessage): void {
     try {
       this.#port.postMessage({ messages: [message], takenCount: 0 });

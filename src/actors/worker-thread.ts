@@ -9,38 +9,38 @@ import { type LinkBatch, ThreadLink } from './thread-link.ts';
 
 const START_DEADLINE_MS = 30_000;
 const STOP_DEADLINE_MS = 30_000;
-/** A thread that has stopped its actors and still does not end is ended. */
+/** A thread that has not exited this long after stopping its actors is terminated. */
 const EXIT_GRACE_MS = 5_000;
-/** Of what is soon forgotten. Node 24 would let more than 130 MB of it pile up. */
+/** Node 24 would otherwise let more than 130 MB of short-lived garbage accumulate. */
 const YOUNG_GENERATION_MIB = 8;
-/** What has lived a little longer is looked through when it has doubled. V8 would let it grow to four times its size. */
+/** Collect the old generation when it has doubled. V8 would otherwise let it grow fourfold. */
 const OLD_GENERATION_GROWTH_PERCENT = 100;
 
 export interface WorkerThreadOptions<Config> {
-  /** The first part of its actors' addresses. */
+  /** The thread's name, which prefixes its actors' addresses. */
   readonly name: string;
   /** A `.worker.js` file that calls `serveThread`. */
   readonly entry: URL;
-  /** Plain data. */
+  /** Must be plain, cloneable data. */
   readonly config: Config;
-  /** The system of this thread, which the link joins to the other. */
+  /** The parent thread's actor system. */
   readonly system: ActorSystem;
-  /** The thread has died, or one of its actors has failed: the end of the process is due. */
+  /** Called when the thread has died or one of its actors has failed, so the process must exit. */
   readonly onStopProcess: (error: unknown, address: string) => void;
   /** Default 30 s. */
   readonly startDeadlineMs?: number;
-  /** Has begun to load `entry` already; default: a new one. */
+  /** A worker that is already loading `entry`. By default, a new one is started. */
   readonly worker?: ThreadWorker;
 }
 
-/** A worker with this thread's ends of its ports. */
+/** A worker with the parent's ends of its ports. */
 export interface ThreadWorker {
   readonly worker: Worker;
   readonly link: MessagePort;
   readonly control: MessagePort;
 }
 
-/** From now on the thread loads its code. Until a `WorkerThread` takes it over it does not keep the process alive. */
+/** Starts loading the thread's code. The thread does not keep the process alive until a `WorkerThread` adopts it. */
 export function startThreadWorker({
   name,
   entry,
@@ -50,7 +50,7 @@ export function startThreadWorker({
   const control = new MessageChannel();
   const data: ThreadData = { thread: name, peer, linkPort: link.port2, controlPort: control.port2 };
   setFlagsFromString(`--heap-growing-percent=${OLD_GENERATION_GROWTH_PERCENT}`);
-  // So little is collected in a millisecond or two, and to wake V8's helper threads for it costs more than they do.
+  // A small young generation is collected in 1 or 2 ms, so waking V8's helper threads costs more than it saves.
   setFlagsFromString('--no-parallel-scavenge');
   const worker = new Worker(entry, {
     name,
@@ -62,10 +62,7 @@ export function startThreadWorker({
   return { worker, link: link.port1, control: control.port1 };
 }
 
-/**
- * A worker thread, seen from the one that started it. When it dies, by a throw, an exit or from outside, everyone who
- * waits for it is told at once, and the process is to end.
- */
+/** The parent's handle to a worker thread. If the thread dies, pending calls fail and the process must exit. */
 export class WorkerThread<Config> {
   readonly name: string;
   readonly link: ThreadLink;
@@ -73,7 +70,7 @@ export class WorkerThread<Config> {
   readonly #worker: Worker;
   readonly #control: ThreadControl<Config>;
   readonly #exited: Promise<void>;
-  /** Its end is no failure: `start` or `stop` tells of it. */
+  /** While true, an exit is reported by `start` or `stop` rather than as a crash. */
   #isExpectedToEnd = true;
   #hasEnded = false;
   #error: unknown;
@@ -87,7 +84,7 @@ export class WorkerThread<Config> {
     this.link = new ThreadLink({ system, peer: name, port: link });
     this.#control = new ThreadControl<Config>({ thread: name, clock: system.clock, port: control });
     this.#worker = worker;
-    /** What the thread said before its end still counts; the exit may overtake it. */
+    /** Delivers the thread's last messages, which its exit event may overtake. */
     const takeRest = (): void => {
       for (let left = receiveMessageOnPort(link); left !== undefined; left = receiveMessageOnPort(link)) {
         this.link.receive(left.message as LinkBatch);
@@ -104,7 +101,7 @@ export class WorkerThread<Config> {
     this.#worker.on('error', (error) => {
       this.#error = error;
     });
-    // It is as good as ended: its actors are halted.
+    // An actor has failed and the thread is halted, so treat it as ended.
     this.#worker.on('message', (notice: StopProcessNotice) => {
       takeRest();
       this.#ended(new CodedError(notice.code, notice.message), notice.address);
@@ -112,7 +109,7 @@ export class WorkerThread<Config> {
     this.link.listen();
   }
 
-  /** Settles when the thread's `start` has; throws a `CodedError` where that fails. */
+  /** Resolves when the thread's `start` handler has finished. Throws a `CodedError` if it fails. */
   async start(): Promise<void> {
     const { config, startDeadlineMs = START_DEADLINE_MS } = this.#options;
     try {
@@ -124,7 +121,7 @@ export class WorkerThread<Config> {
     }
   }
 
-  /** Lets the thread stop its actors, and ends it if it does not end by itself. */
+  /** Stops the thread gracefully, and terminates it if it does not exit. */
   async stop(): Promise<void> {
     if (this.#hasEnded) return;
     this.#isExpectedToEnd = true;

@@ -1,4 +1,4 @@
-/** A backup on disk, for those who restore it. */
+/** Opens and verifies a backup file for restoring. */
 import { CodedError, messageOf } from '../base/errors.ts';
 import type { BackupEnd, BackupHead, BackupItem, BackupOutput, BackupRow } from './backup-format.ts';
 import { readBackup } from './read-backup.ts';
@@ -9,13 +9,13 @@ export type { BackupHead, BackupOutput, BackupRow } from './backup-format.ts';
 export interface Backup {
   readonly head: BackupHead;
   readonly end: BackupEnd;
-  /** Each reading begins at the first row. */
+  /** Each call reads again from the first row. */
   rows(): AsyncIterable<readonly BackupRow[]>;
-  /** Of executions whose output is longer than what their row has. */
+  /** The outputs that are longer than the tail stored in their execution's row. */
   outputs(): AsyncIterable<readonly BackupOutput[]>;
 }
 
-/** Throws a CodedError that says what is wrong with the file; checks the whole checksum before it gives the first row. */
+/** Verifies the whole file before returning. Throws a `CodedError` that describes any problem. */
 export async function openBackup(path: string): Promise<Backup> {
   let head: BackupHead | undefined;
   let end: BackupEnd | undefined;
@@ -26,7 +26,7 @@ export async function openBackup(path: string): Promise<Backup> {
       if (item.type === 'end') end = item.end;
     }
   }
-  // `readBackupFile` throws unless both were there.
+  // `readBackupFile` has already thrown if either is missing.
   if (head === undefined || end === undefined) throw new Error(`${path} was read without head or end`);
   const { sha256 } = end;
   return {
@@ -51,7 +51,7 @@ async function* pick<Part>(
   }
 }
 
-/** All in one reading, of which only the end says whether it was right. `-`: standard input. */
+/** Reads the file in one pass, so the items are verified only at the end. `-` is standard input. */
 export async function* readBackupFile(path: string): AsyncGenerator<readonly BackupItem[]> {
   try {
     yield* readBackup(readBytes(path));

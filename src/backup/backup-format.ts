@@ -1,10 +1,10 @@
 /**
- * A backup is lines of JSON in gzip, so `zcat` and `jq` read it too:
+ * The backup format: gzipped JSON Lines, readable with `zcat` and `jq`.
  *
  *   {"carillon":"backup","format":1,"cluster":"dev","index":4711,…}      head
- *   {"key":"job/00000000000000-2","row":[2,{"type":"job",…}]}           rows of the state, in the order of their keys
- *   {"execution":"0-2-s1795570998000-0-1","output":"aGVsbG8K"}          outputs in base64; null: no server had it
- *   {"rows":812,"outputs":1,"missing":0,"sha256":"9f86…"}               end, with the SHA-256 of all lines before it
+ *   {"key":"job/00000000000000-2","row":[2,{"type":"job",…}]}           state rows, in key order
+ *   {"execution":"0-2-s1795570998000-0-1","output":"aGVsbG8K"}          outputs in base64; null if no server had it
+ *   {"rows":812,"outputs":1,"missing":0,"sha256":"9f86…"}               end, with the SHA-256 of all earlier lines
  */
 import { CodedError } from '../base/errors.ts';
 
@@ -12,42 +12,42 @@ export const BACKUP_FORMAT = 1;
 
 export interface BackupHead {
   readonly format: 1;
-  /** Name of the cluster. */
+  /** The cluster's name. */
   readonly cluster: string;
   readonly uuid: string;
-  /** The rows are the state after this entry of the log. */
+  /** The last log entry applied to the rows. */
   readonly index: number;
-  /** Of the cluster at that entry: the newest time that the rows know. */
+  /** The cluster time at that entry; no row was written later. */
   readonly loggedMs: number;
-  /** Of all rows of that state; see `hashRow`. */
+  /** The hash of all rows in that state; see `hashRow`. */
   readonly rowHash: number;
   readonly featureLevel: number;
-  /** Of the build that wrote the file. */
+  /** The version of the build that wrote the file. */
   readonly version: string;
-  /** Only rows of `JOBS_ONLY`: jobs with their pauses, calendars, and the settings, shared limits and pauses of the cluster. */
+  /** Only the `JOBS_ONLY` rows: jobs and their pauses, calendars, and cluster settings, limits and pauses. */
   readonly isJobsOnly: boolean;
   readonly hasOutputs: boolean;
 }
 
 export interface BackupRow {
   readonly key: string;
-  /** JSON as `encodeRow` writes it. */
+  /** JSON, as written by `encodeRow`. */
   readonly value: string;
 }
 
 export interface BackupOutput {
   readonly execution: string;
-  /** Null: no server had it when the backup was made. */
+  /** Null if no server had the output when the backup was taken. */
   readonly bytes: Uint8Array | null;
 }
 
 export interface BackupEnd {
   readonly rows: number;
-  /** Outputs that the file holds. */
+  /** The number of outputs in the file. */
   readonly outputs: number;
-  /** Outputs that no server had. */
+  /** The number of outputs that no server had. */
   readonly missing: number;
-  /** Of all lines before the end, in hex. */
+  /** The hex digest of all earlier lines. */
   readonly sha256: string;
 }
 
@@ -73,7 +73,7 @@ export function writeItem(item: BackupItem): string {
   }
 }
 
-/** Undefined: no line of a backup. */
+/** Returns undefined if the line is not a backup item. */
 export function readItem(line: string): BackupItem | undefined {
   if (line.startsWith(KEY)) return readRow(line);
   const fields = parse(line);
@@ -87,10 +87,10 @@ export function readItem(line: string): BackupItem | undefined {
 }
 
 const KEY = '{"key":"';
-/** Quotes within a key are escaped, so the first of these ends the key. */
+/** Quotes inside a key are escaped, so the first match ends the key. */
 const ROW = '","row":';
 
-/** The value stays as it is, byte for byte: the row hash counts it so. */
+/** Keeps the value byte for byte, because the row hash depends on it. */
 function readRow(line: string): BackupItem | undefined {
   const end = line.indexOf(ROW);
   if (end < 0 || !line.endsWith('}')) return undefined;

@@ -1,4 +1,4 @@
-/** `carillon-prod-20261221T030000Z.jsonl.gz`: names of backups say of which cluster they are, and when they were made. */
+/** A backup's file name contains its cluster and time: `carillon-prod-20261221T030000Z.jsonl.gz`. */
 import { parseInstant, writeInstant } from '../jobs/instant.ts';
 
 export function backupName(cluster: string, atMs: number): string {
@@ -8,7 +8,7 @@ export function backupName(cluster: string, atMs: number): string {
 
 const NAME = /^carillon-([a-z0-9_-]+)-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z\.jsonl\.gz$/;
 
-/** Undefined for the name of any other file. */
+/** Returns undefined if `name` is not a backup's name. */
 export function readBackupName(name: string): { readonly cluster: string; readonly atMs: number } | undefined {
   const [, cluster, year, month, day, hour, minute, second] = NAME.exec(name) ?? [];
   const atMs = parseInstant(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);

@@ -1,10 +1,10 @@
-/** Where scheduled backups are kept, as a port: `system-folder-store.ts`, and `system-s3-store.ts` for S3 and what speaks as S3 does. */
+/** The destination of scheduled backups: a directory (`system-folder-store.ts`) or S3 (`system-s3-store.ts`). */
 export interface BackupStore {
-  /** For people; without secrets. */
+  /** The location for messages, without credentials. */
   readonly place: string;
-  /** Files whose names begin so. */
+  /** Lists the files whose names start with the prefix. */
   list(beginning: string): Promise<readonly StoredFile[]>;
-  /** Nobody sees the file before it is whole. Gives its size. */
+  /** Stores a file, which becomes visible only once it is complete. Returns its size. */
   put(name: string, bytes: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<number>;
   remove(name: string): Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** What a backup holds, counted as it streams by. */
+/** Summarises a backup's contents while it is streamed. */
 import { isOver } from '../jobs/pause.ts';
 import { decodeRow } from '../scheduler/state/row-bytes.ts';
 import { keys } from '../scheduler/state/row-keys.ts';
@@ -12,16 +12,16 @@ export interface JobInBackup {
   readonly isDisabled: boolean;
 }
 
-/** Rows that are counted by the beginning of their keys. */
+/** The key prefixes of the rows to count. */
 const COUNTED = { jobs: 'job/', runs: 'run/', tokens: 'token/', secrets: 'secret/' } as const;
 const MISSING_SHOWN = 5;
 
 export class BackupContents {
   readonly counts = { jobs: 0, runs: 0, limits: 0, pauses: 0, tokens: 0, secrets: 0, outputs: 0, missingOutputs: 0 };
   rows = 0;
-  /** The first executions whose output no server had. */
+  /** The first few executions whose output is missing. */
   readonly missing: string[] = [];
-  /** Undefined where nobody wants them: there may be a million. */
+  /** Collected only on request, since there may be a million. */
   readonly jobs: JobInBackup[] | undefined;
   head: BackupHead | undefined;
 
@@ -44,7 +44,7 @@ export class BackupContents {
     if (key === keys.meta) {
       const { limits = [], pauses = [], loggedMs } = decodeRow<MetaRow>(Buffer.from(value));
       this.counts.limits = limits.length;
-      // The state keeps a pause for some time after its end.
+      // The state keeps expired pauses for a while.
       this.counts.pauses = pauses.filter((pause) => !isOver(pause, loggedMs)).length;
     }
     if (this.jobs === undefined || !key.startsWith(COUNTED.jobs)) return;

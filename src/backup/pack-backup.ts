@@ -1,17 +1,17 @@
-/** Writes a backup as a stream: nothing of it waits in memory for longer than its reader takes. */
+/** Writes a backup as a stream, with backpressure. */
 import { createHash } from 'node:crypto';
 import { pipeline, Readable } from 'node:stream';
 import { createGzip } from 'node:zlib';
 import { type BackupItem, writeItem } from './backup-format.ts';
 
-/** Twice as fast as gzip's own 6, for files that are a tenth larger. */
+/** Twice as fast as the default level 6, for files 10% larger. */
 const GZIP_LEVEL = 3;
 
-/** `items`: all but the end, which is added. An error of theirs ends the stream with it, so that no file passes for whole. */
+/** Appends the end item. An error from `items` fails the stream, so that a partial file never looks complete. */
 export async function* packBackup(items: AsyncIterable<readonly BackupItem[]>): AsyncGenerator<Uint8Array> {
   const gzip = createGzip({ level: GZIP_LEVEL, chunkSize: 64 * 1024 });
   pipeline(Readable.from(textOf(items), { highWaterMark: 1 }), gzip, () => {
-    // The reader below gets the error.
+    // The loop below receives the error.
   });
   for await (const chunk of gzip) yield chunk as Buffer;
 }

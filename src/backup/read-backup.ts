@@ -1,4 +1,4 @@
-/** Reads a backup as it streams by, and checks all of it. */
+/** Reads and verifies a backup as a stream. */
 import { createHash } from 'node:crypto';
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
@@ -9,13 +9,13 @@ import { keys } from '../scheduler/state/row-keys.ts';
 import type { MetaRow } from '../scheduler/state/rows.ts';
 import { type BackupEnd, type BackupItem, type BackupRow, readItem } from './backup-format.ts';
 
-/** No line of ours is near as long. */
+/** Far longer than any line of a valid backup. */
 const LINE_BYTES_MAX = 64 * 1024 * 1024;
 const NEWLINE = 0x0a;
 
 /**
- * Gives head, rows, outputs and end, in batches. Throws an `invalid` that says what is wrong with the file; checksum and counts
- * are known to be right only once the end has come.
+ * Yields the head, rows, outputs and end in batches. Throws `invalid` with a description of any problem. The checksum
+ * and counts are verified only at the end.
  */
 export async function* readBackup(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<readonly BackupItem[]> {
   const hash = createHash('sha256');
@@ -51,7 +51,7 @@ function check(written: BackupEnd, found: BackupEnd): void {
   if (!isRight) throw damaged();
 }
 
-/** Servers before 0.9.0 made backups at any time. */
+/** Servers before 0.9.0 could take a backup in the middle of a restore. */
 function checkWhole({ key, value }: BackupRow): void {
   if (key === keys.meta && isPartial(decodeRow<MetaRow>(Buffer.from(value))))
     throw new CodedError('invalid', WHY_PARTIAL);
@@ -63,7 +63,7 @@ const damaged = (cause?: unknown) =>
 const cutOff = (cause?: unknown) =>
   new CodedError('invalid', 'it is cut off: its end is missing, as after a copy that was interrupted', { cause });
 
-/** Takes a file that somebody has unpacked as well. */
+/** Also accepts a file that is already decompressed. */
 async function* unpacked(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const source = bytes[Symbol.asyncIterator]();
   try {
@@ -89,7 +89,7 @@ async function* startingWith(
 async function* gunzipped(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const gunzip = createGunzip();
   pipeline(Readable.from(bytes), gunzip, () => {
-    // Whoever reads below gets the error.
+    // The loop below receives the error.
   });
   try {
     for await (const chunk of gunzip) yield chunk as Buffer;
@@ -100,7 +100,7 @@ async function* gunzipped(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint
   }
 }
 
-/** Whole lines, without their newline; what stands behind the last one must be nothing. */
+/** Yields batches of lines without their newlines, including an unterminated last line. */
 async function* linesOf(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<readonly Buffer[]> {
   let parts: Buffer[] = [];
   let waiting = 0;

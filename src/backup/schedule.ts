@@ -1,8 +1,8 @@
 /**
- * Backups on a schedule: the leader makes them, and the names of the files say when the last one was made. So a new leader goes on
- * where the old one stopped, if all servers reach the same place.
+ * Scheduled backups, taken by the leader. File names record when each was taken, so a new leader continues the schedule
+ * if all servers use the same destination.
  *
- *   every few seconds: lead? ─► a backup is due, and none is under way ─► take it ─► remove old ones
+ *   every few seconds: leader? ─► a backup is due, and none is running ─► take it ─► remove old ones
  *                        └─► metrics
  */
 import { messageOf } from '../base/errors.ts';
@@ -13,33 +13,33 @@ import type { BackupStore } from './backup-store.ts';
 
 export interface ScheduleOptions {
   readonly cluster: string;
-  /** Counted from 1970 in UTC: with 24 hours each midnight, whoever leads. */
+  /** Aligned to the Unix epoch, so 24 hours means every midnight UTC, on any leader. */
   readonly everyMs: number;
   readonly keep: number;
   readonly store: BackupStore;
   readonly take: () => Promise<AsyncIterable<Uint8Array>>;
   readonly isLeader: () => boolean;
-  /** The cluster has or had jobs. New servers that wait for a restore must not push out the backups of those before them. */
+  /** Whether the cluster ever had jobs. A new cluster awaiting a restore must not rotate out the old backups. */
   readonly hadJobs: () => boolean;
   readonly clock: Clock;
   readonly log: Log;
   readonly metrics: SeriesSets;
-  /** Once for all failures in a row. */
+  /** Called once per series of consecutive failures. */
   readonly tellPeople: (text: string) => void;
 }
 
 const LOOK_MS = 5_000;
 const RETRY_MS = 5 * 60_000;
-/** For all of it. A backup holds a view of the state, and as long as it does the disk keeps all rows that change. */
+/** The timeout for a whole backup. While its snapshot is open, the disk keeps the old version of every changed row. */
 const TAKES_MS_MAX = 6 * 3_600_000;
 
 interface Newest {
-  /** Null: there is none. */
+  /** Null if there is no backup. */
   readonly atMs: number | null;
   readonly bytes: number;
 }
 
-/** Gives what ends it; a backup that is under way is given up then. */
+/** Starts the schedule. Returns a function that stops it and aborts any running backup. */
 export function keepBackups(options: ScheduleOptions): () => void {
   const ending = new AbortController();
   const schedule = new BackupSchedule(options, ending.signal);
@@ -63,9 +63,9 @@ export function keepBackups(options: ScheduleOptions): () => void {
 export class BackupSchedule {
   readonly #options: ScheduleOptions;
   readonly #signal: AbortSignal;
-  /** Undefined: not known, since this server has just begun to lead. */
+  /** Undefined until this leader has listed the store. */
   #newest: Newest | undefined;
-  /** When the first backup was due that is missing; null: none is. */
+  /** When the next missing backup is or was due; null if not computed. */
   #dueMs: number | null = null;
   #retryAtMs = 0;
   #hasTold = false;
@@ -76,7 +76,7 @@ export class BackupSchedule {
     this.#signal = signal;
   }
 
-  /** Begins a backup if one is due, and ends with it. Never rejects. */
+  /** Takes a backup if one is due, and resolves when it is done. Never rejects. */
   async look(): Promise<void> {
     const { isLeader, hadJobs, clock } = this.#options;
     if (!isLeader() || !hadJobs()) {
@@ -96,7 +96,7 @@ export class BackupSchedule {
     return clock.now() >= this.#dueMs;
   }
 
-  /** Where a file system hangs, so does each thread that asks it: no other try before the end of this one, however late. */
+  /** Attempts never overlap, even after a timeout: a stalled file system would block one thread per attempt. */
   async #try(): Promise<void> {
     const slow = new AbortController();
     const timer = this.#options.clock.after(TAKES_MS_MAX, () =>
@@ -115,7 +115,7 @@ export class BackupSchedule {
 
   async #work(signal: AbortSignal): Promise<void> {
     const { cluster, store, clock, take, log } = this.#options;
-    // Another server may have led meanwhile.
+    // Another leader may have taken a backup meanwhile.
     this.#newest = await this.#findNewest();
     if (!this.#isDue()) return;
     const nowMs = clock.now();
@@ -150,7 +150,7 @@ export class BackupSchedule {
     for (const { name } of (await this.#list()).slice(keep)) await store.remove(name);
   }
 
-  /** Those of this cluster, the newest first. Those that a wrong clock has dated ahead are left alone. */
+  /** Lists this cluster's backups, newest first. Ignores those dated in the future by a skewed clock. */
   async #list(): Promise<readonly (Newest & { readonly atMs: number; readonly name: string })[]> {
     const { cluster, store, clock } = this.#options;
     const files = await store.list(`carillon-${cluster}-`);
@@ -163,7 +163,7 @@ export class BackupSchedule {
       .sort((left, right) => right.atMs - left.atMs);
   }
 
-  /** Of the leader alone, so that each series stands once. */
+  /** Only the leader exports these metrics, so that each series appears once. */
   #show(): void {
     const { metrics, clock, isLeader } = this.#options;
     const nowMs = clock.now();

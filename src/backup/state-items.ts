@@ -1,7 +1,7 @@
 /**
- * The durable state as a backup: one frozen view of the rows, read at a pace that leaves the disk and the thread to the others.
+ * Reads a snapshot of the durable state as backup items, throttled to leave disk and CPU time for other work.
  *
- *   snapshot ──► head ──► rows, page by page ──► outputs of their executions, if they are wanted
+ *   snapshot ──► head ──► rows, page by page ──► execution outputs, if requested
  */
 import { CodedError } from '../base/errors.ts';
 import { pauseOn } from '../base/pause-on.ts';
@@ -15,26 +15,26 @@ import { endOfPrefix, type Row, type StorageSnapshot } from '../store/storage.ts
 import type { BackupHead, BackupItem, BackupOutput } from './backup-format.ts';
 
 export interface BackupWanted {
-  /** What another cluster can take as well: no history, no tokens, no secrets. */
+  /** Only what can be imported into another cluster: no history, tokens or secrets. */
   readonly isJobsOnly: boolean;
-  /** Outputs beyond the last 4 KiB, which stand in the rows. */
+  /** Include full outputs. The rows hold only the last 4 KiB. */
   readonly hasOutputs: boolean;
 }
 
 export interface StateSource extends BackupWanted, Pick<BackupHead, 'uuid' | 'version'> {
-  /** Closed at the end, however that comes. */
+  /** The snapshot is always closed, even on failure. */
   readonly takeSnapshot: () => StorageSnapshot;
   readonly clock: Clock;
-  /** Undefined: no server has it. */
+  /** Returns undefined if no server has the output. */
   readonly readOutput: (execution: string) => Promise<Uint8Array | undefined>;
 }
 
-/** Beginnings of keys, in their order. */
+/** Key prefixes, in key order. */
 const ALL_ROWS = [''];
 const JOBS_ONLY = ['calendar/', 'job/', keys.meta, 'status/'];
 const ROWS_PER_PAGE = 200;
 const OUTPUTS_AT_ONCE = 8;
-/** A backup of 1 GB takes a minute then, and a quarter of a processor. */
+/** At this rate a 1 GB backup takes about a minute and a quarter of a core. */
 const BYTES_PER_MS = 16 * 1024;
 
 export async function* stateItems(source: StateSource): AsyncGenerator<readonly BackupItem[]> {
@@ -66,7 +66,7 @@ export async function* stateItems(source: StateSource): AsyncGenerator<readonly 
   }
 }
 
-/** While the rows of a backup come in, another one would lack those that are missing. */
+/** A backup taken during a restore would be incomplete. */
 export function refusePartial(meta: Pick<MetaRow, 'restoring'>): void {
   if (isPartial(meta))
     throw new CodedError('conflict', 'a backup is being restored here: take another one once that is done');
@@ -91,7 +91,7 @@ function damaged({ index }: BackupHead): CodedError {
   );
 }
 
-/** The outputs that are longer than their tail in the row, a few at a time. */
+/** Reads the outputs that are longer than the tail in their row, a few at a time. */
 async function* readOutputs(source: StateSource, rows: readonly Row[]): AsyncGenerator<readonly BackupOutput[]> {
   const executions = rows
     .map(({ value }) => decodeRow<ExecutionRow>(value))
@@ -136,7 +136,7 @@ class Pace {
     this.#clock = clock;
   }
 
-  /** Time that the reader took counts as rest. */
+  /** Sleeps as long as `bytes` may take at the rate limit. */
   async rest(bytes: number): Promise<void> {
     const nowMs = this.#clock.monotonic();
     this.#dueMs = Math.max(nowMs, this.#dueMs) + bytes / BYTES_PER_MS;

@@ -4,7 +4,7 @@ import { isS3, readS3File } from './system-s3-store.ts';
 
 const CHUNK_BYTES = 256 * 1024;
 
-/** `path`: a file, `s3://bucket/key`, or `-` for standard input. */
+/** `path` is a file, `s3://bucket/key`, or `-` for standard input. */
 export async function* readBytes(path: string): AsyncGenerator<Uint8Array> {
   if (isS3(path)) return yield* readS3File(path, process.env);
   try {

@@ -3,18 +3,18 @@ import { join, resolve } from 'node:path';
 import type { BackupStore, StoredFile } from './backup-store.ts';
 import { PART, writeWhole } from './system-whole-file.ts';
 
-/** What a process left that was killed while it wrote. */
+/** A partial file this old was left by a killed process, and is deleted. */
 const LEFT_AFTER_MS = 24 * 3_600_000;
 
-/** A directory, perhaps one that all servers share. The first file makes it if it is missing. */
+/** Stores backups in a directory, which servers may share. It is created with the first backup. */
 export function openFolderStore(path: string): BackupStore {
   const folder = resolve(path);
   const list = async (beginning: string): Promise<StoredFile[]> => {
     const files: StoredFile[] = [];
-    // One after another: if the directory hangs, so does a thread for each question, and the process has only four.
+    // Stat the files one at a time: if the directory hangs, each call blocks one of the process's four I/O threads.
     for (const name of await namesIn(folder)) {
       if (!name.startsWith(beginning)) continue;
-      // Another server may remove old ones at this moment.
+      // Another server may be deleting old backups.
       const found = await stat(join(folder, name)).catch(() => undefined);
       if (found !== undefined) files.push({ name, bytes: found.size });
     }

@@ -7,7 +7,7 @@ import { http } from '../base/system-http.ts';
 import { ADDRESS_MS, trustedAuthorities } from '../base/system-outgoing.ts';
 
 export interface S3Account {
-  /** Of the bucket, without a slash at its end. */
+  /** The bucket's URL, without a trailing slash. */
   readonly url: string;
   readonly region: string;
   readonly accessKeyId: string;
@@ -17,7 +17,7 @@ export interface S3Account {
 
 export interface S3Request {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
-  /** Within the bucket; '' for the bucket itself. */
+  /** The object key, or '' for the bucket itself. */
   readonly key: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
@@ -34,10 +34,10 @@ export interface S3Reply {
 const TRIES = 4;
 const SILENCE_MS = 60_000;
 const REPLY_BYTES_MAX = 8 * 1024 * 1024;
-/** Codes of refusals below 500 that ask for another try. */
+/** Error codes that are retried although their status is below 500. */
 const PASSING: readonly (string | undefined)[] = ['RequestTimeout', 'OperationAborted'];
 
-/** Repeats what may succeed later. Throws for an answer that says no, with the code and the words of the store. */
+/** Sends a signed request and retries transient failures. Throws with the store's error code and message. */
 export async function askS3(account: S3Account, request: S3Request): Promise<S3Reply> {
   for (let tries = 1; ; tries += 1) {
     const reply = await send(account, request).catch((error: unknown) => {
@@ -46,7 +46,8 @@ export async function askS3(account: S3Account, request: S3Request): Promise<S3R
     });
     if (reply !== undefined) {
       const { status, body } = reply;
-      // Some changes are answered by 200 before the store knows how they end. Files that are read may hold anything.
+      // S3 can report a failed write in the body of a 200 response. A GET's body may contain anything, so it is not
+      // checked.
       const isDone = status < 300 && (request.method === 'GET' || !body.includes('<Error>'));
       if (isDone) return reply;
       const isPassing =
@@ -74,7 +75,7 @@ function refusal({ method, key }: S3Request, { status, headers, body }: S3Reply)
   );
 }
 
-/** Texts of the elements of this name, in order. The answers of S3 have no attributes and no comments. */
+/** Returns the text of each `name` element, in order. S3 uses no attributes or comments in these elements. */
 export function elementsOf(xml: string, name: string): string[] {
   return [...xml.matchAll(new RegExp(`<${name}>([^<]*)</${name}>`, 'g'))].map(([, text = '']) =>
     text.replace(/&(?:#(\d+)|#x([\da-f]+)|(\w+));/gi, (_, decimal?: string, hex?: string, entity = '') => {
@@ -131,8 +132,8 @@ async function send({ url: base, ...account }: S3Account, request: S3Request): P
 }
 
 /**
- * Buckets with Object Lock refuse files without Content-MD5, which is also the checksum that all stores know. Where FIPS 140 forbids
- * MD5, other buckets still take the files.
+ * Buckets with Object Lock require Content-MD5, which is also the one checksum that all stores support. It is omitted
+ * in FIPS mode, where other buckets still work.
  */
 function checksumsOf(method: S3Request['method'], body: Uint8Array): Readonly<Record<string, string>> {
   const signed = { 'X-Amz-Content-Sha256': createHash('sha256').update(body).digest('hex') };

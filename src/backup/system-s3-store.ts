@@ -2,7 +2,7 @@ import { CodedError } from '../base/errors.ts';
 import type { BackupStore, StoredFile } from './backup-store.ts';
 import { askS3, elementsOf, type S3Account } from './system-s3-request.ts';
 
-/** So much of a file is in memory at once. S3 takes 10,000 parts of at least 5 MiB. */
+/** Each part is buffered in memory. S3 allows 10,000 parts of at least 5 MiB. */
 const PART_BYTES = 16 * 1024 * 1024;
 const READ_BYTES = 4 * 1024 * 1024;
 const PAGES_MAX = 1_000;
@@ -11,12 +11,12 @@ export function isS3(place: string): boolean {
   return /^s3:/i.test(place);
 }
 
-/** Variables without which the place cannot be used. */
+/** Returns the required environment variables that are not set. */
 export function missingForS3(place: string, environment: NodeJS.ProcessEnv): readonly string[] {
   return isS3(place) ? ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'].filter((name) => !environment[name]) : [];
 }
 
-/** `place`: `s3://bucket/prefix`. */
+/** `location` is `s3://bucket/prefix`. */
 export function openS3Store(place: string, environment: NodeJS.ProcessEnv, partBytes = PART_BYTES): BackupStore {
   const { account, path } = readPlace(place, environment);
   const prefix = path === '' ? '' : `${path}/`;
@@ -47,7 +47,7 @@ export function openS3Store(place: string, environment: NodeJS.ProcessEnv, partB
       await askS3(account, { method: 'POST', key, query: { uploadId }, body: whole, signal });
       return bytes;
     } catch (error) {
-      // Else its parts stay, and cost money.
+      // Abort the upload, or its parts would remain and be billed.
       await askS3(account, { method: 'DELETE', key, query: { uploadId } }).catch(() => {});
       throw error;
     }
@@ -74,7 +74,7 @@ export function openS3Store(place: string, environment: NodeJS.ProcessEnv, partB
       try {
         return await put(`${prefix}${name}`, parts, signal);
       } finally {
-        // The source of the bytes holds a view of the state until it is told that nobody reads on.
+        // Close the source, which otherwise keeps its state snapshot open.
         await parts.return(undefined);
       }
     },
@@ -85,8 +85,8 @@ export function openS3Store(place: string, environment: NodeJS.ProcessEnv, partB
 }
 
 /**
- * A file at `s3://bucket/key`, part after part: whoever restores it may take longer over a part than a store keeps a connection.
- * Fails if another file takes its place meanwhile.
+ * Reads `s3://bucket/key` in ranges, because a restore may pause for longer than the store keeps a connection open.
+ * Fails if the object is replaced meanwhile.
  */
 export async function* readS3File(
   place: string,
@@ -138,7 +138,8 @@ function readPlace(
   } = environment;
   const region = AWS_REGION || AWS_DEFAULT_REGION || 'us-east-1';
   const endpoint = (AWS_ENDPOINT_URL_S3 || AWS_ENDPOINT_URL || '').replace(/\/+$/, '');
-  // Certificates of Amazon fit names without a dot, and other stores seldom have a host for each bucket.
+  // Use path-style URLs for bucket names with a dot, which Amazon's certificates do not cover, and for custom
+  // endpoints.
   const ownHost = bucket.includes('.') ? '' : `${bucket}.`;
   const amazon = `https://${ownHost}s3.${region}.amazonaws.com${ownHost === '' ? `/${bucket}` : ''}`;
   const account = {

@@ -4,12 +4,12 @@ import { open, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { syncDirectory } from '../store/system-sync.ts';
 
-/** Ending of a file that is not whole yet. */
+/** The suffix of an incomplete file. */
 export const PART = '.part';
 
 /**
- * Has `fill` write a file that only its owner can read. The file has another name until it is whole and synced, and is removed if
- * `fill` fails or the process exits.
+ * Atomically writes a file that only its owner can read. It has a temporary name until it is complete and synced, and
+ * is deleted if `fill` fails or the process exits.
  */
 export async function writeWhole<Result>(
   path: string,

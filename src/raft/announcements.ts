@@ -1,4 +1,4 @@
-/** What this server says of itself: who leads and who agrees, each change once, and all that an operator asks for. */
+/** Reports Raft state: each role and configuration change to the listener, and the status on request. */
 import type { PlacedConfiguration } from './configuration.ts';
 import type { Configuration, PeerStatus, RaftStatus, Role, Standing } from './raft-protocol.ts';
 import type { Shell } from './shell.ts';
@@ -6,7 +6,7 @@ import type { RaftState } from './state.ts';
 
 export class Announcements {
   readonly #shell: Shell;
-  /** This server has another role, or another term. */
+  /** Called when the role or the term changes. */
   readonly #onRole: (role: Role) => void;
   #standing: Standing | null = null;
   #placed: PlacedConfiguration | null = null;
@@ -70,7 +70,7 @@ function standingOf(state: RaftState): Standing {
   };
 }
 
-/** Asked after each message, so it makes no lists. */
+/** Runs after every message, so it avoids building arrays. */
 function isSame(left: Standing, right: Standing): boolean {
   return (
     left.role === right.role &&
@@ -83,7 +83,6 @@ function isSame(left: Standing, right: Standing): boolean {
   );
 }
 
-/** What an operator sees of a server. */
 export function statusOf(state: RaftState): RaftStatus {
   const { term, leader, log, isConfigurationCommitted, isWounded } = state;
   return {
@@ -102,7 +101,7 @@ export function statusOf(state: RaftState): RaftStatus {
   };
 }
 
-/** Members only: of a server that is leaving it is of no interest how far it gets. */
+/** Lists members only, not servers that are being removed. */
 function peersOf({ id, progress, log }: RaftState): PeerStatus[] {
   const peers: PeerStatus[] = [];
   for (const node of log.configurations.members) {
@@ -114,7 +113,7 @@ function peersOf({ id, progress, log }: RaftState): PeerStatus[] {
   return peers;
 }
 
-/** A pre-candidate is a candidate to everybody outside. */
+/** A pre-candidate is reported as a candidate. */
 function roleOf({ role }: RaftState): Role {
   return role === 'pre-candidate' ? 'candidate' : role;
 }

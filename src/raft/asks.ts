@@ -1,4 +1,4 @@
-/** Those who have asked the raft actor for something that takes its time: a proposal, a read, a transfer of leadership. */
+/** Tracks requests to the raft actor that are answered later: proposals, reads and leadership transfers. */
 import type { Reply } from '../actors/actor.ts';
 import type { Metrics } from '../base/telemetry.ts';
 import type { Raft } from './raft.ts';
@@ -17,16 +17,16 @@ interface Waiting extends Pick<Proposal, 'data' | 'isQuiet'> {
   readonly reply: Reply<ProposeAnswer>;
 }
 
-/** Of the room for proposals: the rest is for internal commands, which client writes must not lock out. */
+/** The clients' share of the uncommitted-bytes quota. The rest is reserved for internal commands. */
 const CLIENT_SHARE = 0.75;
 const WAITING_MAX = 100_000;
 
-/** Proposals from the door to the log: refused at once with a reason, or appended together with the next write. */
+/** Rejects a proposal immediately, or queues it to be appended with the next write. */
 export class Proposing {
   readonly #raft: Raft;
   readonly #limits: RaftLimits;
   readonly #metrics: Metrics;
-  /** For the next write. Bounded together with what is appended and not committed. */
+  /** Counts against the same quota as uncommitted entries. */
   #waiting: Waiting[] = [];
   #waitingBytes = 0;
 
@@ -34,7 +34,7 @@ export class Proposing {
     this.#raft = raft;
     this.#limits = limits;
     this.#metrics = metrics;
-    // At 0, so that the first refusal is a rise.
+    // Initialise to 0 so that `increase()` sees the first rejection.
     for (const outcome of OUTCOMES) metrics.count('carillon_raft_proposals_total', { outcome }, 0);
   }
 
@@ -42,7 +42,7 @@ export class Proposing {
     return this.#waiting.length > 0;
   }
 
-  /** True if it waits for `append` now. */
+  /** Returns true if the proposal was queued for `append`. */
   take(proposal: Proposal, reply: Reply<ProposeAnswer>): boolean {
     const { data, term } = proposal;
     const { state, isTransferring } = this.#raft;
@@ -103,27 +103,27 @@ export class Proposing {
 interface Batch {
   readonly replies: readonly Reply<ReadAnswer>[];
   readonly untilMs: number;
-  /** Asked of another server: the question or the answer may have got lost. */
+  /** Sent to another server, so the request or its response may be lost. */
   isForwarded: boolean;
 }
 
-/** Reads that were asked of this server and wait for their index, in batches: one question to the core for each. */
+/** Reads waiting for their read index. Each batch makes one request to the core. */
 export class PendingReads {
   readonly #raft: Raft;
   readonly #patienceMs: number;
   #gathering: Reply<ReadAnswer>[] = [];
-  /** They wait for a tick that asks the followers anyway. */
+  /** Reads deferred to the next tick that polls the followers anyway. */
   #patient: Reply<ReadAnswer>[] = [];
   readonly #batches = new Map<number, Batch>();
   #count = 0;
 
-  /** `patienceMs`: an unanswered read is refused after it. */
+  /** A read that is still unanswered after `timeoutMs` is rejected. */
   constructor(raft: Raft, patienceMs: number) {
     this.#raft = raft;
     this.#patienceMs = patienceMs;
   }
 
-  /** Beyond the bound, or where nobody leads, it is refused at once. */
+  /** Rejects the read immediately if there is no leader or too many reads are pending. */
   add(reply: Reply<ReadAnswer>, isPatient = false): void {
     const { leader } = this.#raft.state;
     if (leader === null) this.#refuse([reply], 'no-leader');
@@ -134,7 +134,6 @@ export class PendingReads {
     }
   }
 
-  /** Before each tick. */
   beforeTick(nowMs: number): void {
     if (this.#patient.length === 0 || (this.#raft.state.role === 'leader' && !this.#raft.isQuorumDue)) return;
     this.#gathering.push(...this.#patient);
@@ -142,7 +141,7 @@ export class PendingReads {
     this.begin(nowMs);
   }
 
-  /** All that have come so far begin now, together. */
+  /** Starts all queued reads as one batch. */
   begin(nowMs: number): void {
     if (this.#gathering.length === 0) return;
     const replies = this.#gathering;
@@ -164,7 +163,7 @@ export class PendingReads {
     else for (const reply of replies) reply({ type: 'read', index, leader });
   }
 
-  /** Once a tick: repeats what may have got lost, to whoever leads now, and gives up what has waited too long. */
+  /** Rejects expired batches and resends forwarded ones to the current leader. */
   tick(nowMs: number): void {
     for (const [id, batch] of this.#batches) {
       if (nowMs >= batch.untilMs) this.#refuse(this.#take(id), 'no-leader');
@@ -197,7 +196,7 @@ export class PendingReads {
 
 const READS_MAX = 50_000;
 
-/** Those who asked for a transfer of leadership and wait for its end. */
+/** Callers waiting for a leadership transfer to finish. */
 export class TransferAsks {
   readonly #shell: Shell;
   #replies: Reply<TransferAnswer>[] = [];
@@ -207,7 +206,7 @@ export class TransferAsks {
     this.#shell = shell;
   }
 
-  /** All wait for the end of one transfer: its deadline is that of the first who asked. */
+  /** All callers wait for the same transfer and share the first caller's deadline. */
   begin(to: string | null, untilMs: number, reply: Reply<TransferAnswer>): void {
     const { raft, options } = this.#shell;
     const isPending = raft.transfer(to);
@@ -220,7 +219,7 @@ export class TransferAsks {
     this.#replies.push(reply);
   }
 
-  /** Answers once another leads, the leader has given up, or the time is over. */
+  /** Replies once there is a new leader, the transfer was abandoned, or the deadline has passed. */
   settle(nowMs: number): void {
     if (this.#replies.length === 0) return;
     const { state, isTransferring } = this.#shell.raft;
@@ -236,5 +235,5 @@ export class TransferAsks {
   }
 }
 
-/** More than that ask by mistake, and are told at once that nobody took over. */
+/** Further callers are told immediately that the transfer failed. */
 const ASKS_MAX = 16;

@@ -1,6 +1,6 @@
 /**
- * Term, vote and configurations, kept a second time in a small file of their own. Damage to one place must not let a
- * server vote twice in a term, nor count the wrong servers; the file is written only when one of them changes.
+ * The ballot file: a second copy of the term, vote and configurations, rewritten only when one of them changes. With
+ * two copies, damage to one cannot make a server vote twice in a term or count the wrong voters.
  *
  *   u8 version │ u32 cluster │ u48 term │ u8 1 if there is a vote │ u16 length │ vote │ u16 count │ configurations
  *   u32 CRC32 of all before it            configuration: u48 index │ u16 length │ bytes as in its entry
@@ -17,11 +17,11 @@ export interface Vote {
 }
 
 export interface Ballot extends Vote {
-  /** Of the log, ascending: from the one in force at some base of it on. */
+  /** The log's configurations in index order, starting with the one in effect at its current or an earlier base. */
   readonly configurations: readonly PlacedConfiguration[];
 }
 
-/** Replaced atomically, durable before `done(null)`. */
+/** `replace` is atomic, and durable before `done(null)`. */
 export interface BallotFile {
   read(): Promise<Uint8Array | undefined>;
   replace(content: Uint8Array, done: (error: Error | null) => void): void;
@@ -51,7 +51,7 @@ export function encodeBallot(cluster: number, { term, vote, configurations }: Ba
   return writer.seal();
 }
 
-/** Null if there is none, or it is damaged. */
+/** Returns null if the file is missing or corrupt. */
 export function readBallot(cluster: number, bytes: Uint8Array | undefined): Ballot | null {
   const reader = bytes && ByteReader.unseal(bytes);
   if (reader === undefined || reader.u8() !== VERSION) return null;
@@ -78,7 +78,7 @@ export function takePlaced(reader: ByteReader): PlacedConfiguration | undefined 
   return configuration && { configuration, index };
 }
 
-/** Within a term a vote is given once and never taken back, so the one with a vote is the newer. */
+/** A vote is cast once per term and never withdrawn, so within a term the copy that has a vote is newer. */
 export function newerVote(left: Vote, right: Vote): Vote {
   if (left.term !== right.term) return left.term > right.term ? left : right;
   if (left.vote !== null && right.vote !== null && left.vote !== right.vote) {

@@ -1,11 +1,11 @@
-/** Numbers, names and bytes one after another: how frames, the head of the log and the ballot are written. Big-endian. */
+/** Big-endian binary writer and reader for frames, the log head and the ballot file. */
 import { crc32 } from 'node:zlib';
 
 export class ByteWriter {
   #bytes: Buffer;
   #length = 0;
 
-  /** `capacity` is only a guess. */
+  /** `capacity` is the initial size; the buffer grows as needed. */
   constructor(capacity = 128) {
     this.#bytes = Buffer.allocUnsafe(capacity);
   }
@@ -36,7 +36,7 @@ export class ByteWriter {
     return this.#bytes.subarray(0, this.#length);
   }
 
-  /** With the CRC32 of all before it at the end. */
+  /** Appends the CRC32 of the contents and returns the buffer. */
   seal(): Buffer {
     return this.u32(crc32(this.end())).end();
   }
@@ -59,7 +59,7 @@ export class ByteWriter {
   }
 }
 
-/** Beyond the end it reads zeros, and `isAtEnd` stays false: so it is enough to look at that once, at the end. */
+/** Reading past the end yields zeros and leaves `isAtEnd` false, so one check after the last read is enough. */
 export class ByteReader {
   readonly #bytes: Buffer;
   #offset = 0;
@@ -68,7 +68,7 @@ export class ByteReader {
     this.#bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
-  /** Undefined if the CRC32 at the end is wrong. */
+  /** Returns undefined if the trailing CRC32 does not match. */
   static unseal(bytes: Uint8Array): ByteReader | undefined {
     const reader = new ByteReader(bytes);
     const end = bytes.length - 4;
@@ -76,7 +76,7 @@ export class ByteReader {
     return isSound ? new ByteReader(bytes.subarray(0, end)) : undefined;
   }
 
-  /** All was read, and nothing beyond. */
+  /** True if exactly all bytes have been read. */
   get isAtEnd(): boolean {
     return this.#offset === this.#bytes.length;
   }
@@ -97,7 +97,7 @@ export class ByteReader {
     return this.#number(6);
   }
 
-  /** A view; shorter where the bytes end before. */
+  /** Returns a view, which is shorter than `count` if the input ends first. */
   take(count = Math.max(0, this.#bytes.length - this.#offset)): Buffer {
     const start = this.#offset;
     this.#offset += count;

@@ -1,4 +1,4 @@
-/** When the log is compacted, and how far. */
+/** Decides when to compact the log, and how far. */
 import type { Shell } from './shell.ts';
 import type { Snapshots } from './snapshots.ts';
 
@@ -15,7 +15,7 @@ export class Compaction {
     this.#keepEntries = shell.options.keepEntries ?? KEEP_ENTRIES;
   }
 
-  /** The state machine has stored everything up to `index`. One compaction at a time, and only if it is worth one. */
+  /** Call when the state is durable up to `index`. Compacts if none is running and enough would be dropped. */
   consider(index: number): void {
     this.#storedIndex = index;
     if (this.#isRunning) return;
@@ -26,7 +26,7 @@ export class Compaction {
     this.#isRunning = true;
     const done = this.#shell.whenDone(() => {
       this.#isRunning = false;
-      // One drops a bounded number of records, and more may have come since than that.
+      // A compaction drops a limited number of records, so there may be more to do.
       if (logStore.base.index > base.index) this.consider(this.#storedIndex);
     });
     logStore.compact(target, done);
@@ -36,7 +36,7 @@ export class Compaction {
     const { logStore, logBytesMax = LOG_BYTES_MAX } = this.#shell.options;
     const { log, progress } = this.#shell.raft.state;
     let target = Math.min(storedIndex, log.applied) - this.#keepEntries;
-    // Else a follower that has got the state would lack what was written meanwhile, and get it again, without end.
+    // Keep the entries written during a snapshot transfer, or the follower would need one snapshot after another.
     if (logStore.bytes <= logBytesMax * TIMES_FOR_SNAPSHOTS)
       target = Math.min(target, this.#snapshots.lowestIndexNeeded(target));
     if (logStore.bytes > logBytesMax) return target;
@@ -50,5 +50,5 @@ export class Compaction {
 
 const KEEP_ENTRIES = 8_192;
 const LOG_BYTES_MAX = 128 * 1024 * 1024;
-/** The log may grow to so many times that, so 2 GiB, while a follower is given the state and catches up. */
+/** The log may grow to this multiple of its limit (2 GiB by default) while a follower catches up by snapshot. */
 const TIMES_FOR_SNAPSHOTS = 16;

@@ -1,30 +1,30 @@
-/** Who agrees: the bytes of a configuration, which one is in force at a place of the log, and what is a majority of it. */
+/** Cluster configurations: their encoding, which one is in effect at a log index, and quorum arithmetic. */
 import { strict as assert } from 'node:assert';
 import { CodedError } from '../base/errors.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import { byNode, serversOf } from './membership.ts';
 import type { Configuration, Entry, Learner } from './raft-protocol.ts';
 
-/** A configuration and the index of the entry that it stands in. */
+/** A configuration with the index of its log entry. */
 export interface PlacedConfiguration {
   readonly configuration: Configuration;
-  /** 0: none has been heard of yet, and the configuration is empty. */
+  /** 0 if no configuration has been received yet; the configuration is then empty. */
   readonly index: number;
 }
 
-/** Of a server that has joined and has no entry yet: it follows whoever leads, and never stands for election. */
+/** For a joining server with an empty log. It follows any leader and never campaigns. */
 export const NO_CONFIGURATION: PlacedConfiguration = {
   configuration: { voters: [], outgoing: [], learners: [] },
   index: 0,
 };
 
 /**
- * The configurations of a log: the one in force at its base, and all above. One is in force from the moment its entry
- * stands in the log, committed or not, and no longer once that entry is cut off (thesis §4.1).
+ * A log's configurations: the one in effect at its base, and all later ones. A configuration takes effect as soon as
+ * its entry is appended, committed or not, and is reverted if that entry is truncated (thesis §4.1).
  */
 export class Configurations {
   #placed: readonly PlacedConfiguration[];
-  // What the hot path asks is computed once per configuration.
+  // Cached per configuration for the hot path.
   #latest: PlacedConfiguration = NO_CONFIGURATION;
   #voters: readonly string[] = [];
   #members: readonly string[] = [];
@@ -34,35 +34,35 @@ export class Configurations {
     this.#update(placed);
   }
 
-  /** The newest, which is the one in force. */
+  /** The configuration in effect. */
   get latest(): PlacedConfiguration {
     return this.#latest;
   }
 
-  /** Of both sides of a change, ascending, so that every run of one seed sends in the same order. */
+  /** Incoming and outgoing voters, sorted so that messages are sent in a deterministic order. */
   get voters(): readonly string[] {
     return this.#voters;
   }
 
-  /** The voters and the learners, ascending. */
+  /** Voters and learners, sorted. */
   get members(): readonly string[] {
     return this.#members;
   }
 
-  /** The one in force at a place that is not compacted. */
+  /** Returns the configuration in effect at `index`, which must not be compacted. */
   at(index: number): PlacedConfiguration {
     const found = this.#placed.findLast((placed) => placed.index <= index);
     assert(found !== undefined, `raft: the configuration at ${index} is compacted`);
     return found;
   }
 
-  /** Entries that now stand at the end of the log, instead of what stood at their places and behind. */
+  /** Records newly appended entries, which replace any from their first index on. */
   take(entries: readonly Entry[], baseIndex: number): void {
     const placed = withEntries(this.#placed, entries);
     if (placed !== this.#placed) this.#update(fromBase(placed, baseIndex));
   }
 
-  /** The log starts anew after a snapshot. */
+  /** Resets the history after a snapshot. */
   restart(placed: PlacedConfiguration): void {
     this.#update([placed]);
   }
@@ -78,7 +78,7 @@ export class Configurations {
   }
 }
 
-/** The configurations of a log after `entries` have been put in, which may replace its end; the same list if none changes. */
+/** Returns the configurations after `entries` extend or overwrite the log's tail; the same array if unchanged. */
 export function withEntries(
   placed: readonly PlacedConfiguration[],
   entries: readonly Entry[],
@@ -86,7 +86,7 @@ export function withEntries(
   const first = entries[0]?.index ?? Number.POSITIVE_INFINITY;
   const isCut = placed.length > 1 && (placed[placed.length - 1] as PlacedConfiguration).index >= first;
   if (!isCut && !entries.some(({ kind }) => kind === 'configuration')) return placed;
-  // The first stands for the base, which nothing replaces.
+  // The first configuration belongs to the base, which is never overwritten.
   const next = placed.filter(({ index }, position) => position === 0 || index < first);
   for (const { kind, index, data } of entries) {
     if (kind !== 'configuration') continue;
@@ -100,16 +100,16 @@ export function withEntries(
   return next;
 }
 
-/** The one in force at `baseIndex`, and all above. */
+/** Returns the configuration in effect at `baseIndex` and all later ones. */
 export function fromBase(placed: readonly PlacedConfiguration[], baseIndex: number): readonly PlacedConfiguration[] {
   const inForce = placed.findLastIndex(({ index }) => index <= baseIndex);
   return inForce > 0 ? placed.slice(inForce) : placed;
 }
 
 /**
- * `u8 version │ voters │ outgoing │ learners`, each a `u8 count` and its items; a node is `u8 length │ UTF-8`, a learner
- * `node │ u8 1 if it becomes a voter │ the node it replaces, or one of length 0`. Version 1 had voters alone, and is
- * still written for those: the first entry of a cluster has the same bytes as ever.
+ * `u8 version │ voters │ outgoing │ learners`, each a `u8 count` and its items. A node is `u8 length │ UTF-8`; a
+ * learner is `node │ u8 1 if it becomes a voter │ the node it replaces, or an empty node`. A configuration with only
+ * voters is written as version 1, which has just that list, so that every build writes the same first entry.
  */
 export function encodeConfiguration({ voters, outgoing, learners }: Configuration): Uint8Array {
   const writer = new ByteWriter();
@@ -135,7 +135,7 @@ export function encodeConfiguration({ voters, outgoing, learners }: Configuratio
   return writer.end();
 }
 
-/** Undefined where the bytes are not those of a configuration. */
+/** Returns undefined if `data` is not a valid configuration. */
 export function decodeConfiguration(data: Uint8Array): Configuration | undefined {
   const reader = new ByteReader(data);
   const takeNode = (): string => reader.text(reader.u8());
@@ -156,7 +156,7 @@ export function decodeConfiguration(data: Uint8Array): Configuration | undefined
 const VERSION_VOTERS = 1;
 const VERSION = 2;
 
-/** Whose majorities count: one of `voters`, and while a change is under way one of `outgoing` as well (thesis §4.3). */
+/** A decision needs a quorum of `voters` and, during a joint configuration, also of `outgoing` (thesis §4.3). */
 export interface Electorate {
   readonly voters: readonly string[];
   readonly outgoing: readonly string[];
@@ -168,17 +168,14 @@ export function majority(voters: number): number {
   return (voters >> 1) + 1;
 }
 
-/**
- * The highest index that a majority of the voters has reached; `matches` has one item per voter. Sorted anew each time: with at most
- * seven voters nothing cleverer pays, or is as plainly right.
- */
+/** Returns the highest index that a quorum has reached, given one match index for each of at most seven voters. */
 export function committedIndex(matches: readonly number[]): number {
   if (matches.length === 0) return 0;
   const sorted = [...matches].sort((left, right) => right - left);
   return sorted[majority(sorted.length) - 1] as number;
 }
 
-/** Undefined is a vote that has not been cast. */
+/** An undefined vote has not been cast yet. */
 export function voteResult(votes: readonly (boolean | undefined)[]): VoteResult {
   const needed = majority(votes.length);
   const granted = votes.filter((vote) => vote === true).length;
@@ -187,14 +184,14 @@ export function voteResult(votes: readonly (boolean | undefined)[]): VoteResult 
   return votes.length - refused >= needed ? 'pending' : 'lost';
 }
 
-/** The highest index that a majority of each side has reached. */
+/** Returns the highest index that both the incoming and the outgoing quorum have reached. */
 export function jointCommittedIndex(electorate: Electorate, matchOf: (voter: string) => number): number {
   const incoming = committedIndex(electorate.voters.map(matchOf));
   if (electorate.outgoing.length === 0) return incoming;
   return Math.min(incoming, committedIndex(electorate.outgoing.map(matchOf)));
 }
 
-/** Won if both sides are won, lost if one is. */
+/** Won if both quorums are won, lost if either is lost. */
 export function jointVoteResult(electorate: Electorate, voteOf: (voter: string) => boolean | undefined): VoteResult {
   const incoming = voteResult(electorate.voters.map(voteOf));
   if (electorate.outgoing.length === 0) return incoming;

@@ -1,15 +1,14 @@
 /**
- * Who leads (§5.2, §5.4.1, thesis §9.6). A server that hears no leader first asks, without changing anything, whether
- * it could win (pre-vote); only then does it raise its term. So a server that comes back from a partition, or whose
- * log is behind, disturbs nobody.
+ * Leader election (§5.2, §5.4.1, thesis §9.6). A server that hears no leader runs a pre-vote first, and raises its term
+ * only if it could win. A server that returns from a partition, or whose log is behind, therefore disrupts nobody.
  *
- * What a follower thinks of its leader. As long as it was heard within an election timeout the follower stands by it
- * (its lease). A hint of the transport, that nobody listens where the leader was, shortens that to two heartbeats: a
- * leader that is well speaks in between, so that no hint, and not the same wrong hint at all followers, deposes it.
+ * A follower ignores vote requests for one election timeout after hearing from its leader (the lease). If the transport
+ * hints that the leader is unreachable, the lease shrinks to two heartbeats. A healthy leader sends one within that
+ * time, so a false hint cannot depose it, even if all followers receive it.
  *
  *   heard ──── silent for two ticks: probed each tick ──── silent for an election timeout: election
- *     ▲                                  └─ hint: election at once or a tick later, again soon if nothing comes of it
- *     └───────── any word of it: the hint was wrong
+ *     ▲                                  └─ hint: election now or one tick later, retried quickly if it fails
+ *     └───────── any message from the leader: the hint was false
  */
 import { randomInteger } from '../base/random.ts';
 import { jointVoteResult } from './configuration.ts';
@@ -18,14 +17,14 @@ import { becomeLeader } from './replication.ts';
 import type { RaftState } from './state.ts';
 import type { Message, VoteAnswer, VoteRequest } from './types.ts';
 
-/** The election timeout has passed, or someone asked for an election. Gives whether it began. */
+/** Starts a pre-vote. Returns false if this server may not campaign. */
 export function startElection(state: RaftState): boolean {
   if (!canStand(state)) return false;
   campaign(state, 'pre-vote');
   return true;
 }
 
-/** Nobody was heard for an election timeout. Who may not stand forgets its leader, so that it can vote for another. */
+/** A server that may not campaign still forgets its leader, so that it can vote for another. */
 export function electionTimedOut(state: RaftState): void {
   state.electionElapsed = 0;
   if (state.leader !== null) state.silentVoters = [];
@@ -34,24 +33,24 @@ export function electionTimedOut(state: RaftState): void {
   if (!startElection(state)) state.becomeFollower(state.term, null);
 }
 
-/** The leader of this term wants this node to follow it: no need to ask first, nobody is disturbed (thesis §3.10). */
+/** The leader is handing over to this server, so the pre-vote is skipped (thesis §3.10). */
 export function startTransferElection(state: RaftState): void {
   if (canStand(state) && !state.needsState) campaign(state, 'transfer');
 }
 
 /**
- * Whether this server is a voter is not asked: the candidate may know a newer configuration, in which it is one, and
- * could not win without it (known bug 33). The candidate counts the votes of its own configuration only.
+ * Does not check whether this server is a voter: the candidate may have a newer configuration in which it is, and may
+ * need its vote to win. The candidate counts only the voters of its own configuration.
  */
 export function handleVoteRequest(state: RaftState, message: VoteRequest): void {
-  // A pre-vote for a later term neither needs nor costs the vote of this one.
+  // A pre-vote for a later term is independent of the vote in the current term.
   const canVote =
     state.vote === message.from ||
     (state.vote === null && state.leader === null) ||
     (message.isPreVote && message.term > state.term);
   const isRolledBack = message.last.index < (state.heardLogs.get(message.from) ?? 0);
   if (isRolledBack) state.send(probeTo(state, message.from));
-  // A log that has lost entries cannot tell whose log is at least as new (decision 0016).
+  // A server that has lost entries cannot tell whether the candidate's log is up to date (decision 0016).
   const isGranted = canVote && !state.isWounded && !isRolledBack && state.log.isUpToDate(message.last);
   if (isGranted && !message.isPreVote) {
     state.electionElapsed = 0;
@@ -60,17 +59,16 @@ export function handleVoteRequest(state: RaftState, message: VoteRequest): void 
   answerVote(state, message, isGranted);
 }
 
-/** To a candidate of either kind. */
+/** Handles both pre-vote and vote responses. */
 export function handleVoteAnswer(state: RaftState, message: VoteAnswer): void {
   if (message.isPreVote !== (state.role === 'pre-candidate')) return;
   if (message.from !== state.id && !state.voters.includes(message.from)) return;
   if (!state.votes.has(message.from)) state.votes.set(message.from, message.isGranted);
   const result = jointVoteResult(state.electorate, (voter) => state.votes.get(voter));
   if (result === 'lost') state.becomeFollower(state.term, null);
-  // Not without its own word, even if the others are enough. It comes by way of the disk: who cannot write asks whether
-  // it could win, and goes no further, since an election would only keep the others from theirs. And a vote must be
-  // durable: after a crash it would not know that it has led this term, could win it again, and give out the same places
-  // for other entries.
+  // Wait for this server's own vote even if the others form a quorum; it arrives only after pending writes are durable.
+  // So a server with a stalled disk never gets past the pre-vote, where it would block other candidates. And a leader
+  // whose vote was not durable could crash, win the same term again and reuse indexes for different entries.
   if (result !== 'won' || state.votes.get(state.id) !== true) return;
   if (message.isPreVote) campaign(state, 'vote');
   else becomeLeader(state);
@@ -82,8 +80,8 @@ function canStand(state: RaftState): boolean {
 }
 
 /**
- * Is this server a voter, or was it one in the last configuration that it knows to be committed? The newest log may be
- * that of a server that is just leaving: nobody else could win then (thesis §4.2.2). Its own vote does not count.
+ * True if this server is a voter, or was one in the last configuration it knows to be committed. A server being removed
+ * may have the newest log and be the only one that can win (thesis §4.2.2). Its own vote then does not count.
  */
 function isOrWasVoter(state: RaftState): boolean {
   if (state.isVoter) return true;
@@ -96,19 +94,19 @@ function campaign(state: RaftState, kind: 'pre-vote' | 'vote' | 'transfer'): voi
   if (isPreVote) state.becomePreCandidate();
   else state.becomeCandidate();
   const { id: from, log } = state;
-  // The pre-vote is asked for the term that the candidate would take.
+  // A pre-vote asks for the term that the candidate would move to.
   const term = isPreVote ? state.term + 1 : state.term;
   state.sendAfterAppend({ type: 'vote-answer', from, to: from, term, isPreVote, isGranted: true });
   for (const to of state.voters) {
     if (to === from) continue;
-    // Ahead of the request, so that a server whose log was rolled back knows it before it votes.
+    // Probe first, so that a server whose log was rolled back finds out before it votes.
     if (state.heardLogs.has(to)) state.send(probeTo(state, to));
     const request = { type: 'vote-request', from, to, term, isPreVote, last: log.last } as const;
     state.send(kind === 'transfer' ? { ...request, isTransfer: true } : request);
   }
 }
 
-/** A grant carries the term asked for, so that the pre-candidate can tell it from an old one; a refusal our own. */
+/** A grant carries the requested term, so that a pre-candidate can detect stale ones. A rejection carries ours. */
 export function answerVote(state: RaftState, message: VoteRequest, isGranted: boolean): void {
   const reply: Message = {
     type: 'vote-answer',
@@ -121,18 +119,18 @@ export function answerVote(state: RaftState, message: VoteRequest, isGranted: bo
   state.sendAfterAppend(reply);
 }
 
-/** Has this node heard a leader so recently that a vote for another would only disturb? (thesis §4.2.3) */
+/** True if the leader was heard so recently that vote requests should be ignored (thesis §4.2.3). */
 export function isWithinLease(state: RaftState): boolean {
   const leaseTicks = state.isLeaderGone ? SILENT_TICKS : state.limits.electionTicks;
   return state.leader !== null && state.electionElapsed < leaseTicks;
 }
 
-/** The leader that this follower has not heard for two heartbeats; a frame to it may tell more. */
+/** Returns this follower's leader if it has been silent for two heartbeats, otherwise null. */
 export function silentLeader(state: RaftState): string | null {
   return state.role === 'follower' && state.electionElapsed >= SILENT_TICKS ? state.leader : null;
 }
 
-/** The hint. Only asks sooner whether an election could be won: the term rises only once a majority agrees. */
+/** Handles a hint that `node` is unreachable. It only brings the pre-vote forward, which still needs a quorum. */
 export function suspectLeader(state: RaftState, node: string): void {
   if (state.role !== 'follower' || state.leader !== node || state.isLeaderGone) return;
   state.isLeaderGone = true;

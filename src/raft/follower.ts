@@ -1,4 +1,4 @@
-/** The follower's side: accept what fits, say precisely where it does not, take a snapshot (§5.3, §7). */
+/** The follower's side of replication: appends, heartbeats and snapshot installation (§5.3, §7). */
 import { strict as assert } from 'node:assert';
 import type { PlacedConfiguration } from './configuration.ts';
 import { hearOwnReach } from './heard-logs.ts';
@@ -10,19 +10,20 @@ export function handleAppend(state: RaftState, message: Append): void {
   const { log } = state;
   const { previous, entries } = message;
   if (previous.index < log.committed) {
-    // Old news. What is committed here matches every later leader, so that is a true answer.
+    // A stale append. Committed entries match every later leader's log, so acknowledging them is safe.
     if (!message.isNews) accept(state, message.from, log.committed);
     return;
   }
   if (!log.matches(previous)) {
-    // No place above the hint can match: the leader's terms up to `previous` are at most `previous.term`.
+    // Nothing above the hint can match: the leader's terms up to `previous` are at most `previous.term`.
     const hint = log.findConflictByTerm(Math.min(previous.index, log.lastIndex), previous.term);
     reject(state, message.from, previous.index, hint);
     return;
   }
-  // Same index and term, so the same prefix (I3). If not, some server has broken its promise: no vote is safe here.
+  // The same index and term imply the same prefix (invariant I3). A mismatch means that safety is already violated, so
+  // stop.
   const chain = log.point(previous.index).chain;
-  // A wounded log knows its base by the state alone: from here on it goes by what the leader says.
+  // After a log loss the chain hash at the base may be unknown. Adopt the leader's.
   if (chain === UNKNOWN_CHAIN) log.restore(previous, log.configurations.at(previous.index));
   assert(
     chain === previous.chain || chain === UNKNOWN_CHAIN,
@@ -34,7 +35,8 @@ export function handleAppend(state: RaftState, message: Append): void {
 }
 
 export function handleHeartbeat(state: RaftState, message: Heartbeat): void {
-  // The leader knows that we have this much, so it cannot lie beyond our log; unless we have lost what it knows of.
+  // The leader never sends a commit index beyond what we acknowledged, so one beyond our log means that we lost
+  // entries.
   hearOwnReach(state, message.from, message.commit);
   if (!state.isWounded) state.log.commitTo(message.commit);
   if (state.isDiskHanging) return;
@@ -44,8 +46,8 @@ export function handleHeartbeat(state: RaftState, message: Heartbeat): void {
 }
 
 /**
- * The state machine stands at `point` now, by a snapshot. If the log has that place it stays, else it starts anew
- * there: a tail that conflicts must not survive (known bug: an endless loop of snapshots).
+ * Called once a snapshot has moved the state machine to `point`. Keeps the log if it contains that point, and otherwise
+ * resets it there: a conflicting tail would cause an endless loop of snapshots.
  */
 export function restore(state: RaftState, point: LogPoint, configuration: PlacedConfiguration): void {
   assert(point.index > state.log.handedOn, `raft: snapshot ${point.index} is older than what was handed on`);
@@ -63,8 +65,8 @@ export function restore(state: RaftState, point: LogPoint, configuration: Placed
 }
 
 /**
- * The log matches the leader's up to `index`. That says all that an answer before said which waits for the same write: so
- * what comes while the disk is busy is answered once, and where it hangs nothing piles up.
+ * Acknowledges entries up to `index`. Merges with the previous acknowledgement if that waits for the same write, so
+ * that responses do not pile up behind a slow disk.
  */
 export function accept(state: RaftState, to: string, index: number): void {
   const last = state.answers[state.answers.length - 1];
@@ -73,7 +75,7 @@ export function accept(state: RaftState, to: string, index: number): void {
   answer(state, to, isSame ? Math.max(last.index, index) : index, false, NO_HINT);
 }
 
-/** Also to a leader of an older term, which learns the present one from it. */
+/** Also sent to a stale leader, which learns the current term from it. */
 export function reject(state: RaftState, to: string, index: number, hint: EntryId): void {
   answer(state, to, index, true, hint);
 }

@@ -1,22 +1,22 @@
 /**
- * How far the log of each other server was heard to reach, durable and committed. A data directory that was put back from an
- * old copy lacks entries that its server has acknowledged. Nothing in the directory says so, but the other servers know:
+ * Rollback detection. Each server remembers the highest durable, committed index it has seen on every peer. A data
+ * directory restored from an old copy lacks acknowledged entries, and only the peers can tell:
  *
- *   s2 ── probe: "my log reaches 900, and so did yours" ──► s3, whose log ends at 500: wounded (`wounds.ts`)
+ *   s2 ── probe: "my log reaches 900, and so did yours" ──► s3, whose log ends at 500: recovers (`wounds.ts`)
  *
- * Servers say it each few seconds, at once to a server that says less than before, and ahead of each request for a vote. A
- * leader knows it by the acknowledgements as well. The note on disk travels with other writes, or alone every five seconds
- * at most. So a server that starts again may have forgotten the last seconds before its crash, and nothing more.
+ * Servers send a probe every few seconds, before each vote request, and immediately to a peer that reports a lower
+ * index than before. A leader also learns from acknowledgements. The indexes are persisted at most every five seconds,
+ * so a crash loses only the last few seconds.
  */
 import { setLast } from '../base/set-last.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import type { RaftState } from './state.ts';
 import type { Probe } from './types.ts';
 
-/** By nodeId: the index of an entry that was durable there, and committed. */
+/** The highest index known to be durable and committed on each peer, by node ID. */
 export type HeardLogs = ReadonlyMap<string, number>;
 
-/** What a server learns about its own past: its log reached `heard`, as the server `from` knows, and ends at `last`. */
+/** Evidence of a rollback: peer `from` saw this server's log reach `heard`, but it now ends at `last`. */
 export interface Rollback {
   readonly from: string;
   readonly heard: number;
@@ -25,13 +25,13 @@ export interface Rollback {
 
 export function probeTo(state: RaftState, to: string): Probe {
   const { id: from, term, log, isWounded, heardLogs, isCalm } = state;
-  // A wounded log is known to be short, and need not be told so again.
+  // A recovering server already knows that its log is short, so it reports no index.
   const held = isWounded ? 0 : log.handOnEnd - 1;
   const probe = { type: 'probe', from, to, term, held, heard: heardLogs.get(to) ?? 0 } as const;
   return isCalm ? { ...probe, isCalm } : probe;
 }
 
-/** Its term is not looked at: a server that was cut off may be of a later one, which must not depose anybody. */
+/** Ignores the probe's term: a server that was partitioned may have a later one, which must not depose the leader. */
 export function hearProbe(state: RaftState, { from, held, heard }: Probe): void {
   hearOwnReach(state, from, heard);
   if (held > 0 && held < (state.heardLogs.get(from) ?? 0)) state.send(probeTo(state, from));
@@ -44,18 +44,18 @@ export function noteReach(state: RaftState, peer: string, index: number): void {
   state.hasHeardMore = true;
 }
 
-/** What is committed and was durable here is never cut, so a sound log reaches at least as far. */
+/** Durable, committed entries are never truncated, so an intact log reaches at least `heard`. */
 export function hearOwnReach(state: RaftState, from: string, heard: number): void {
   const last = state.log.lastIndex;
   if (state.isWounded || heard <= last) return;
   state.isWounded = true;
   state.rollback = { from, heard, last };
-  // Among them may be a vote that has not left yet.
+  // Drop unsent responses, which may include a vote.
   state.answers = [];
   if (state.role !== 'follower') state.becomeFollower(state.term, null);
 }
 
-/** For the next write, if it is time; null: nothing new, or too early. */
+/** Returns the indexes to persist with the next write, or null if they are unchanged or were persisted recently. */
 export function takeHeardLogs(state: RaftState): HeardLogs | null {
   if (!state.hasHeardMore || state.ticksSinceNote < NOTE_TICKS) return null;
   state.hasHeardMore = false;
@@ -73,7 +73,7 @@ export function encodeHeardLogs(heard: HeardLogs): Buffer {
   return writer.seal();
 }
 
-/** Without a note, or with a damaged one, it begins anew: the other servers have theirs. */
+/** Returns an empty map if the row is missing or corrupt; the other servers have their own. */
 export function readHeardLogs(bytes: Uint8Array | undefined): HeardLogs {
   const heard = new Map<string, number>();
   const reader = bytes && ByteReader.unseal(bytes);
@@ -85,5 +85,5 @@ export function readHeardLogs(bytes: Uint8Array | undefined): HeardLogs {
 export const HEARD_LOGS_KEY = 'heard-logs';
 const VERSION = 1;
 const NOTE_TICKS = 50;
-/** More than any cluster ever had; those heard first are forgotten. */
+/** Far above any real cluster size. The oldest peers are evicted first. */
 const SERVERS_MAX = 100;

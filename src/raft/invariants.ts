@@ -3,8 +3,8 @@ import { VOTERS_MAX } from './membership.ts';
 import type { RaftState } from './state.ts';
 
 /**
- * What must hold after every step, cheap enough for production: a server that finds itself wrong stops. I8 (order of
- * the indexes) and I11 (what a leader believes of its followers) of the reference.
+ * Checked after every step, in production too: a violation stops the server. Covers invariants I8 (index order) and I11
+ * (the leader's view of its followers).
  */
 export function checkInvariants(state: RaftState): void {
   const { log } = state;

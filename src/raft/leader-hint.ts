@@ -1,7 +1,7 @@
 /**
- * Holds back a hint of the transport that nobody listens where the leader was, until the leader has been silent for one
- * and a half heartbeats. In ticks that cannot be told: two of them may pass within one heartbeat, where the leader's clock
- * goes slow and this one fast. A word of the leader meanwhile, and the hint was wrong.
+ * Delays the transport's hint that the leader is unreachable until the leader has been silent for 1.5 heartbeats. Any
+ * message from the leader cancels the hint. Ticks are too coarse for this: with clock drift, two can pass within one
+ * heartbeat.
  */
 import type { Clock, Timer } from '../base/time.ts';
 
@@ -14,20 +14,20 @@ export class LeaderHint {
   #heardMs = Number.NEGATIVE_INFINITY;
   #held: Timer | null = null;
 
-  /** `after` says the hint again. */
+  /** `after` redelivers the hint after a delay. */
   constructor(heartbeatMs: number, clock: Clock, after: (delayMs: number) => Timer) {
     this.#silentMs = HEARTBEATS * heartbeatMs;
     this.#clock = clock;
     this.#after = after;
   }
 
-  /** The leader has said something. */
+  /** Call on every message from the leader. */
   heard(): void {
     this.#heardMs = this.#clock.monotonic();
     this.#drop();
   }
 
-  /** Whether it counts now; else it comes again by itself. */
+  /** Returns true if the hint applies now; otherwise schedules its redelivery. */
   take(): boolean {
     this.#drop();
     const leftMs = this.#heardMs + this.#silentMs - this.#clock.monotonic();

@@ -6,7 +6,7 @@ import { clusterHash } from './log-record.ts';
 import { durable } from './log-store.ts';
 import type { SnapshotMeta } from './raft-protocol.ts';
 
-/** A log without entries behind a state, with one server that votes: whatever was there belongs to another cluster. */
+/** Replaces another cluster's log with an empty one that starts at the given state and has one voter. */
 export async function beginLogAnew(
   journal: Journal,
   ballot: BallotFile,

@@ -1,4 +1,4 @@
-/** Two small rows beside the records of the log: the head, and a note that a snapshot is being installed. */
+/** The two small rows stored with the log's records: the head, and the marker of a snapshot installation. */
 import { CodedError } from '../base/errors.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import {
@@ -11,18 +11,18 @@ import type { Configuration } from './raft-protocol.ts';
 import { type HardState, type LogPoint, type LogReset, UNKNOWN_CHAIN } from './types.ts';
 
 export const HEAD_KEY = 'head';
-/** The point of a snapshot that is being made the state; written before, left behind after. */
+/** Holds the point of the snapshot being installed. Written before the installation and never removed. */
 export const NOTE_KEY = 'installing';
 
-/** Rewritten with every batch, so that it is exactly as new as the newest record. */
+/** Rewritten with every batch, so it is always as recent as the newest record. */
 export interface LogHead extends HardState {
-  /** Compacted up to and including here. */
+  /** The last compacted entry. */
   readonly base: LogPoint;
-  /** The log is durable up to here: what is missing below was acknowledged and is lost, what lies above was not. */
+  /** The last durable entry. Entries missing below it are lost; entries above it were never acknowledged. */
   readonly durable: LogPoint;
-  /** In force at `base`. */
+  /** The configuration in effect at `base`. */
   readonly configuration: PlacedConfiguration;
-  /** What is missing, in words; null in a sound log. */
+  /** A description of the lost entries, or null if the log is intact. */
   readonly wound: string | null;
 }
 
@@ -59,7 +59,7 @@ export function encodeHead(cluster: number, head: LogHead): Buffer {
   return writer.put(vote).put(wound).put(configuration).seal();
 }
 
-/** Null if there is none, or it is damaged. */
+/** Returns null if the head is missing or corrupt. */
 export function readHead(cluster: number, bytes: Uint8Array | undefined): LogHead | null {
   const reader = bytes && ByteReader.unseal(bytes);
   if (reader === undefined || reader.u8() !== VERSION) return null;
@@ -119,7 +119,7 @@ export function takePoint(reader: ByteReader): LogPoint {
   return { index: reader.u48(), term: reader.u48(), chain: reader.u32() };
 }
 
-/** The head is written with each batch, its configuration changes hardly ever. */
+/** Cached: the head is written with every batch, but its configuration rarely changes. */
 function bytesOf(configuration: Configuration): Uint8Array {
   const known = ENCODED.get(configuration);
   if (known !== undefined) return known;
@@ -134,6 +134,6 @@ const HAS_VOTE = 1;
 const HAS_WOUND = 2;
 const BASE_CHAIN_UNKNOWN = 4;
 const DURABLE_CHAIN_UNKNOWN = 8;
-/** About what one takes. */
+/** Typical size, used as the initial buffer capacity. */
 const HEAD_BYTES = 256;
 const WOUND_LENGTH_MAX = 1_000;

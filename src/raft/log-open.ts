@@ -1,4 +1,4 @@
-/** Opening the log of a server: what `judge` says is made durable in one batch, before anybody relies on it. */
+/** Creates and opens a server's log. Any repair is made durable in one batch before the log is used. */
 import type { Journal } from '../store/journal.ts';
 import type { Write } from '../store/storage.ts';
 import { type Ballot, type BallotFile, encodeBallot, newerVote, readBallot } from './ballot.ts';
@@ -13,25 +13,25 @@ import { RECORD_PREFIX, recordKey } from './stable-entries.ts';
 import type { LogEntry, LogReset } from './types.ts';
 
 export interface LogStoreOptions {
-  /** Nothing else may write to it, nor to the ballot. */
+  /** The log store must be the only writer of the journal and the ballot file. */
   readonly journal: Journal;
   readonly ballot: BallotFile;
   readonly clusterUuid: string;
-  /** Where the durable state of the state machine stands; index 0 if there is none. */
+  /** The last entry that the state machine has durably applied; index 0 if there is none. */
   readonly state: SnapshotMeta;
   /** Default 8 MiB. */
   readonly cacheBytesMax?: number;
 }
 
-/** Has this server ever had a log, bootstrapped or joined, whatever is left of it? */
+/** True if there is any trace of a log, even a damaged one. */
 export async function hasLog(journal: Journal, ballot: BallotFile): Promise<boolean> {
   if (journal.get(HEAD_KEY) !== undefined || journal.damage.length > 0) return true;
   return (await ballot.read()) !== undefined;
 }
 
 /**
- * Begins an empty log: with entry 1 (who votes), or without `voters`, for a server that joins and gets entry 1 from the
- * others. A log of the same cluster is left as it is.
+ * Creates a log whose first entry lists `voters`. With no voters the log is empty, for a joining server that gets entry
+ * 1 from the leader. An existing log of the same cluster is left unchanged.
  */
 export async function bootstrapLog(
   journal: Journal,
@@ -55,14 +55,14 @@ export async function bootstrapLog(
   ]);
 }
 
-/** Entry 1 of every cluster: who votes. The same bytes on each member, whatever the order they were named in. */
+/** Entry 1 lists the voters. It is byte-identical on every member, whatever the order of `voters`. */
 function bootstrapEntry(voters: readonly string[]): LogEntry {
   return chainEntry(0, 1, 1, 'configuration', encodeConfiguration({ voters, outgoing: [], learners: [] }));
 }
 
 /**
- * Proves the log whole and brings it into line with the state; an empty one is that of a server that joins. What is
- * missing makes it wounded. Throws `directory-unusable` where nothing is left to go by: the server may not vote.
+ * Verifies the log and reconciles it with the state. A log that lacks acknowledged entries opens in recovery. Throws
+ * `directory-unusable` if too little is left for the server ever to vote safely.
  */
 export async function openLogStore(options: LogStoreOptions): Promise<LogStore> {
   const { journal, ballot: file, state } = options;
@@ -91,18 +91,18 @@ export async function openLogStore(options: LogStoreOptions): Promise<LogStore> 
   }
   const { term, vote } = content.head;
   const ballotNow = encodeBallot(encoder.cluster, { term, vote, configurations: content.configurations });
-  // After the head: a ballot alone would mean that a log was lost.
+  // Written after the head: a ballot file without a head would look like a lost log.
   if (ballotBytes === undefined || !ballotNow.equals(ballotBytes))
     await durable((done) => file.replace(ballotNow, done));
   return new LogStore(journal, file, encoder, content);
 }
 
-/** Who can make up for the state of a server that has lost it: its own log, the leader's snapshot, or nobody. */
+/** Where a server can rebuild a lost state from: its own log, the leader's snapshot, or nowhere. */
 export type StateSource = 'log' | 'peers' | 'nobody';
 
 /**
- * For a server of which log or ballot is there. Changes nothing. A compacted log that has a hole as well starts anew, and does
- * not vote until it has healed: the others must be a majority without it.
+ * Read-only; requires a log or a ballot file. A compacted log that is also damaged is reset and cannot vote until it
+ * has recovered, so the other voters must form a quorum without it.
  */
 export async function findStateSource(options: {
   readonly journal: Journal;
@@ -119,7 +119,7 @@ export async function findStateSource(options: {
   const newest = ballot?.configurations.at(-1) ?? head?.configuration;
   if (newest === undefined) return 'nobody';
   const { configuration } = newest;
-  // It has begun anew before entry 1, and waits for the others already.
+  // The log was already reset to empty and is waiting for its peers.
   if (configuration.voters.length === 0) return 'peers';
   const hasPeers = isWhole
     ? !votesAlone(configuration, node)
@@ -127,7 +127,7 @@ export async function findStateSource(options: {
   return hasPeers ? 'peers' : 'nobody';
 }
 
-/** Nothing was ever written: no trace in any of the three places. */
+/** True if nothing was ever written to the journal, the ballot file or the state. */
 function isUntouched(journal: Journal, ballot: Uint8Array | undefined, state: SnapshotMeta): boolean {
   if (journal.get(HEAD_KEY) !== undefined || ballot !== undefined || journal.damage.length > 0) return false;
   return state.index === 0 && journal.keys(RECORD_PREFIX).length === 0;
@@ -142,7 +142,8 @@ function contentAfter(reader: LogReader, verdict: Verdict, ballot: Ballot | null
   if (reset !== null) return startedAt(found, reset, reader, wound);
   if (wound === null) return { head: found, records, entries, configurations };
   const durable = entries.at(entries.lastIndex);
-  // What is proven may be what was there before a conflict was resolved: only what the state holds is surely committed.
+  // The surviving entries may predate a conflict that overwrote them. Only what the state has applied is known to be
+  // committed.
   return { head: { ...found, commit: state.index, durable, wound }, records, entries, configurations };
 }
 

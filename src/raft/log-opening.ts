@@ -1,7 +1,7 @@
 /**
- * What the rows of a log say when it is opened. Nothing is taken on trust: records must continue each other by index
- * and by chain up to the head's durable point. What is missing below that point was acknowledged once: the log is
- * wounded. What lies above was never acknowledged and is cut. `judge` then says where the log stands from here on.
+ * Verifies a log when it is opened. Records must be contiguous, by index and by chain hash, up to the head's durable
+ * point. Entries missing below that point were acknowledged, so the server must recover them. Entries above it were
+ * never acknowledged and are dropped. `assessLog` decides where the log continues.
  */
 import { CodedError } from '../base/errors.ts';
 import { type PlacedConfiguration, withEntries } from './configuration.ts';
@@ -11,25 +11,25 @@ import type { SnapshotMeta } from './raft-protocol.ts';
 import { type LogRecordPlace, RECORD_PREFIX, StableEntries } from './stable-entries.ts';
 import { type LogReset, UNKNOWN_CHAIN } from './types.ts';
 
-/** Takes the records in ascending order of their keys. */
+/** Feed it the records in key order. */
 export class LogReader {
   readonly head: LogHead;
-  /** Each proven record, ascending. */
+  /** The verified records, in index order. */
   readonly records: LogRecordPlace[] = [];
-  /** Of what is proven. */
+  /** The verified entries. */
   readonly entries: StableEntries;
   configurations: readonly PlacedConfiguration[];
-  /** Rows that are no part of what is proven. */
+  /** Keys of the records that are not part of the verified log. */
   readonly unproven: string[] = [];
-  /** The first thing that is wrong below the durable point, or null. */
+  /** The first problem found below the durable point, or null. */
   fault: string | null;
-  /** The chain at the place where the state stands, as far as any sound record knows it. */
+  /** The chain hash at the state's applied index, if any intact record contains that entry. */
   stateChain: number | null = null;
   readonly isHeadLost: boolean;
   readonly #cluster: number;
   readonly #state: SnapshotMeta;
 
-  /** `head` null: lost, so that no record has a proven place. */
+  /** `head` is null if it was lost; no record can be verified then. */
   constructor(cluster: number, head: LogHead | null, state: SnapshotMeta, cacheBytesMax: number) {
     this.#cluster = cluster;
     this.#state = state;
@@ -54,7 +54,7 @@ export class LogReader {
     this.unproven.push(key);
   }
 
-  /** After the last record. */
+  /** Call after the last record. */
   finish(): void {
     if (this.fault !== null) return;
     const { durable } = this.head;
@@ -74,7 +74,7 @@ export class LogReader {
     if (first > lastIndex + 1) return `entry ${lastIndex + 1} is missing`;
     if (block === undefined || block.end !== length) return `entry ${first}: its record is broken`;
     if (block.entries[0]?.index !== first) return `entry ${first}: its record stands in a wrong place`;
-    // A record that starts within the one before replaces the end of that: a conflict was resolved there.
+    // A record may start inside the previous one: it then overwrites a conflicting tail.
     if (this.entries.chain(first - 1) !== block.chainBefore) {
       return `entry ${first - 1} is not the one that was written`;
     }
@@ -88,7 +88,7 @@ export class LogReader {
     this.records.push({ first, bytes: block.end });
   }
 
-  /** Equal index and term mean equal entries (§5.3), so any sound record will do, wherever it lies. */
+  /** The same index and term imply the same entry (§5.3), so any intact record can supply the state's chain hash. */
   #look({ entries }: EntryBlock): void {
     const { index, term } = this.#state;
     const entry = entries[index - (entries[0]?.index ?? 0)];
@@ -99,22 +99,23 @@ export class LogReader {
 export interface Evidence {
   readonly state: SnapshotMeta;
   readonly note: LogReset | undefined;
-  /** What the storage has lost at its end, so that its rows are of an earlier time; null if nothing. */
+  /** Describes a loss at the end of the journal, which makes its rows out of date; null if there is none. */
   readonly lostEnd: string | null;
-  /** What the ballot file knows; null if it cannot be read. */
+  /** From the ballot file; null if it is unreadable. */
   readonly configurations: readonly PlacedConfiguration[] | null;
 }
 
 export interface Verdict {
-  /** What is missing of what was acknowledged. */
+  /** Describes the acknowledged entries that are missing; null if there are none. */
   readonly wound: string | null;
-  /** Where the log starts anew; null if what is proven stays. */
+  /** Where to reset the log; null to keep the verified entries. */
   readonly reset: LogReset | null;
 }
 
 /**
- * The state only goes ahead of the log by a snapshot, and that is announced by a note: without one the log has lost
- * entries. A wounded log keeps what is proven if the state stands on it; else it starts anew where the state stands.
+ * Only a snapshot can put the state ahead of the log, and it leaves an install marker; without one, the log has lost
+ * entries. A damaged log keeps its verified entries if they include the state's last entry, and is otherwise reset to
+ * that entry.
  */
 export function judge(reader: LogReader, { state, note, lostEnd, configurations }: Evidence): Verdict {
   const { base, durable } = reader.head;
@@ -122,9 +123,9 @@ export function judge(reader: LogReader, { state, note, lostEnd, configurations 
   const isAnnounced = note?.point.index === state.index && note.point.term === state.term;
   const isOnLog = reader.entries.has(state.index) && reader.entries.term(state.index) === state.term;
   const isProven = isOnLog && !reader.isHeadLost;
-  // A state that ends before the log begins needs a snapshot, and the log nothing.
+  // If the state is behind the log's base, it needs a snapshot but the log is fine.
   if (fault === null && (isOnLog || state.index < base.index)) return { wound: null, reset: null };
-  // All that was acknowledged is in the state.
+  // The state contains everything that was acknowledged.
   const isAhead = state.index >= base.index && (fault === null || (lostEnd === null && state.index > durable.index));
   if (note !== undefined && isAnnounced && isAhead && !reader.isHeadLost) return { wound: null, reset: note };
   const found = fault ?? misfit(reader, state);
@@ -151,7 +152,7 @@ function woundText(found: string, kept: string): string {
   return `raft log: ${found}, although it was acknowledged; ${kept}`;
 }
 
-/** Nothing is left to go by. */
+/** The error for a log that cannot be recovered. */
 export function lost(what: string): CodedError {
   const advice = 'this server must not vote: replace it (carillon cluster replace), or restore its data directory';
   return new CodedError('directory-unusable', `raft log: ${what}; ${advice}`);

@@ -1,6 +1,6 @@
 /**
- * A block of consecutive entries in bytes. The same bytes are a record of the log on disk and the body of an append
- * message, so a batch is encoded once. Numbers are big-endian.
+ * Encodes blocks of consecutive entries. The same bytes serve as a log record on disk and as the body of an append
+ * message, so each batch is encoded once. Numbers are big-endian.
  *
  *   u8 version │ u32 cluster │ u48 first index │ u32 count │ u48 first term │ u48 last term
  *   u32 chain before │ u32 chain after │ u32 body length │ body │ u32 CRC32 of all before it
@@ -11,9 +11,9 @@ import type { EntryKind } from './raft-protocol.ts';
 import type { LogEntry } from './types.ts';
 
 /**
- * An entry at its place, chained to the one before. The chain is a CRC32 that runs through the whole log: two logs that have
- * the same chain at an index have the same entries up to it, so log matching (I3) is one comparison. It guards against our
- * own mistakes and against disks, not against attackers.
+ * Creates an entry with its chain hash, a CRC32 running over the whole log. Logs with the same hash at an index are
+ * identical up to it, so log matching (invariant I3) takes one comparison. It detects bugs and disk corruption, not
+ * tampering.
  */
 export function chainEntry(
   previousChain: number,
@@ -29,18 +29,18 @@ export function chainEntry(
 }
 
 const chained = Buffer.alloc(13);
-/** The place of a kind is its code: only ever append. */
+/** A kind's position is its stored code, so only append to this list. */
 const KINDS: readonly EntryKind[] = ['command', 'no-op', 'configuration'];
 
 export interface EntryBlock {
   readonly chainBefore: number;
-  /** At least one. Their `data` are views into the block's bytes. */
+  /** Never empty. Each entry's `data` is a view into the block. */
   readonly entries: readonly LogEntry[];
-  /** Where the block ends in the bytes it was read from. */
+  /** Offset of the block's end in the input. */
   readonly end: number;
 }
 
-/** Which cluster a record belongs to, in 32 bits: enough to notice a stranger's disk or frame. */
+/** A 32-bit cluster ID, enough to detect another cluster's disk or frame. */
 export function clusterHash(clusterUuid: string): number {
   return crc32(clusterUuid);
 }
@@ -73,7 +73,7 @@ export function encodeBlock(cluster: number, chainBefore: number, entries: reado
   return bytes;
 }
 
-/** Undefined for anything that is not exactly a block of this cluster: wrong length, version, CRC or chain. */
+/** Returns undefined if the cluster, length, version, CRC or chain hash is wrong. */
 export function decodeBlock(cluster: number, bytes: Uint8Array): EntryBlock | undefined {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (buffer.length < HEADER + 4 || buffer[0] !== VERSION || buffer.readUInt32BE(1) !== cluster) return undefined;
@@ -88,7 +88,7 @@ export function decodeBlock(cluster: number, bytes: Uint8Array): EntryBlock | un
 function decodeEntries(buffer: Buffer, bodyEnd: number): LogEntry[] | undefined {
   const firstIndex = buffer.readUIntBE(5, 6);
   const count = buffer.readUInt32BE(11);
-  // Each entry has a header, so a count that cannot be true is refused before anything is allocated.
+  // Reject an impossible count before allocating anything.
   if (count === 0 || count * ENTRY_HEADER > bodyEnd - HEADER || firstIndex === 0) return undefined;
   const entries: LogEntry[] = [];
   let offset = HEADER;
@@ -111,10 +111,7 @@ function decodeEntries(buffer: Buffer, bodyEnd: number): LogEntry[] | undefined 
   return isWhole && hasTerms ? entries : undefined;
 }
 
-/**
- * Encodes blocks, and remembers the last few that were encoded or received: so the disk and each follower get the same bytes,
- * and the disk of a follower mostly what came from the leader.
- */
+/** Caches the last few blocks it encoded or decoded, so that disk writes and messages share one encoding. */
 export class BlockEncoder {
   readonly cluster: number;
   readonly #blocks: RememberedBlock[] = [];
@@ -126,7 +123,7 @@ export class BlockEncoder {
   encode(chainBefore: number, entries: readonly LogEntry[]): Buffer {
     const first = entries[0]?.index;
     const last = entries[entries.length - 1];
-    // The chain stands for the content of the block and of all before it.
+    // The chain hash identifies the block's content and everything before it.
     const found = this.#blocks.find(
       (block) =>
         block.chain === last?.chain &&
@@ -140,7 +137,7 @@ export class BlockEncoder {
     return bytes;
   }
 
-  /** As `decodeBlock`, of bytes that hold nothing else. */
+  /** Like `decodeBlock`, but `bytes` must contain exactly one block. */
   decode(bytes: Buffer): EntryBlock | undefined {
     const block = decodeBlock(this.cluster, bytes);
     if (block?.end !== bytes.length) return undefined;
@@ -160,7 +157,7 @@ interface RememberedBlock {
   readonly chainBefore: number;
   readonly first: number;
   readonly last: number;
-  /** At the last entry. */
+  /** The chain hash of the last entry. */
   readonly chain: number;
   readonly bytes: Buffer;
 }

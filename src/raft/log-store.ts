@@ -1,13 +1,12 @@
 /**
- * The durable log of entries over a journal. One synced batch per write: the entries packed in one value (or a few),
- * and the head with term, vote, commit and how far the log is durable.
+ * The durable Raft log, stored in a journal. Each write is one synced batch with the new entries and the head.
  *
- *   head                       term, vote, commit, base, durable point, configuration at the base, wound
- *   entries/0000000000000042   a block of entries from 42 on; a later block may replace its end
+ *   head                       term, vote, commit, base, durable point, configuration at the base, lost entries
+ *   entries/0000000000000042   a block of entries from 42 on; a later block may overwrite its tail
  *   installing                 see `noteInstall`
  *
- * Points (term and chain) of all entries are in memory, the entries themselves as far as they fit the cache. Term, vote
- * and configurations are in the ballot file too. A log that has lost something acknowledged opens as wounded.
+ * Every entry's term and chain hash stay in memory, and the newest entries are cached. The term, vote and
+ * configurations are also in the ballot file. A log that has lost acknowledged entries opens in recovery (`isWounded`).
  */
 import { strict as assert } from 'node:assert';
 import { CodedError } from '../base/errors.ts';
@@ -22,7 +21,7 @@ import { type BlockEncoder, decodeBlock } from './log-record.ts';
 import { type LogRecordPlace, LogRecords, recordKey, type StableEntries } from './stable-entries.ts';
 import type { AppendWork, HardState, LogEntry, LogPoint, LogReset, StableLog } from './types.ts';
 
-/** A log as it was found, or as it stands after what was found. */
+/** The log's content after opening and any repair. */
 export interface LogContent {
   readonly head: LogHead;
   readonly records: readonly LogRecordPlace[];
@@ -32,11 +31,11 @@ export interface LogContent {
 
 interface LogWrite {
   readonly batch: readonly Write[];
-  /** New content for the ballot file, if that changes. */
+  /** The new ballot file, or null if it is unchanged. */
   readonly ballot: Buffer | null;
-  /** Brings what is in memory into line, once all is durable. */
+  /** Updates the in-memory view once the write is durable. */
   readonly show: () => void;
-  /** Called after `show`, or with an error of code `storage-failed` instead of it. */
+  /** Called after `show`, or instead of it with a `storage-failed` error. */
   readonly done: (error: Error | null) => void;
 }
 
@@ -44,19 +43,19 @@ export class LogStore implements StableLog {
   readonly encoder: BlockEncoder;
   readonly #journal: Journal;
   readonly #ballot: BallotFile;
-  /** As long as the caller's own: an append, a compaction, a note and a healing. */
+  /** Bounded by the caller, which has at most one write of each kind in flight. */
   readonly #writes: LogWrite[] = [];
   #failure: CodedError | null = null;
-  // As of the last write that was asked for.
+  // As of the last requested write.
   readonly #records: LogRecords;
   #head: LogHead;
   #nextConfigurations: readonly PlacedConfiguration[];
-  // As of the last write that is durable.
+  // As of the last durable write.
   readonly #entries: StableEntries;
   #configurations: readonly PlacedConfiguration[];
   #isWounded: boolean;
 
-  /** Made by `openLogStore`. */
+  /** Use `openLogStore`. */
   constructor(journal: Journal, ballot: BallotFile, encoder: BlockEncoder, content: LogContent) {
     this.#journal = journal;
     this.#ballot = ballot;
@@ -69,28 +68,28 @@ export class LogStore implements StableLog {
     this.#isWounded = content.head.wound !== null;
   }
 
-  /** Of all records, about. */
+  /** Approximate size of all records. */
   get bytes(): number {
     return this.#records.bytes;
   }
 
-  /** As of the last write that was asked for. */
+  /** As of the last requested write. */
   get hardState(): HardState {
     const { term, vote, commit } = this.#head;
     return { term, vote, commit };
   }
 
-  /** Something that was acknowledged is missing: this server must not vote, nor be counted, until `heal`. */
+  /** True if acknowledged entries are missing. Until `heal`, this server must not vote or count towards a quorum. */
   get isWounded(): boolean {
     return this.#isWounded;
   }
 
-  /** As they were noted before this start. */
+  /** The persisted peer indexes, for rollback detection. */
   get heardLogs(): HeardLogs {
     return readHeardLogs(this.#journal.get(HEARD_LOGS_KEY));
   }
 
-  /** What is missing and what was done, for people; null in a sound log. */
+  /** A readable description of the loss and the repair; null if the log is intact. */
   get woundText(): string | null {
     return this.#head.wound;
   }
@@ -120,8 +119,8 @@ export class LogStore implements StableLog {
   }
 
   /**
-   * One atomic, synced batch; where term, vote or a configuration change, the ballot file too. `done` is called once
-   * all is durable and this log shows it.
+   * Writes one atomic, synced batch, and the ballot file if the term, vote or a configuration changed. Calls `done`
+   * once everything is durable and visible in this log.
    */
   append({ reset, entries, chainBefore, hardState, heardLogs }: AppendWork, done: (error: Error | null) => void): void {
     const { term, vote } = this.#head;
@@ -149,10 +148,7 @@ export class LogStore implements StableLog {
     this.#write(batch, done, show, isBallot);
   }
 
-  /**
-   * Entries from `low` on that are not in memory: at least one, at most `bytesMax`, and not beyond one record. Empty
-   * if `low` is compacted.
-   */
+  /** Reads up to `bytesMax` from the record holding `low`: at least one entry, or none if `low` is compacted. */
   read(
     low: number,
     high: number,
@@ -168,7 +164,7 @@ export class LogStore implements StableLog {
     this.#journal.read(recordKey(first), (error, value) => {
       if (error !== null) return done(error, []);
       if (value === undefined) {
-        // Deleted by a compaction since, or lost.
+        // The record was compacted meanwhile, or is lost.
         return low <= this.base.index ? done(null, []) : done(damaged(`entry ${low} is missing`), []);
       }
       const block = decodeBlock(this.encoder.cluster, value);
@@ -179,8 +175,8 @@ export class LogStore implements StableLog {
   }
 
   /**
-   * Deletes whole records that hold nothing above `index`. Gives the last index that will be gone; where no record is
-   * whole below `index`, that is the base as it was, and `done` has been called.
+   * Deletes records that have no entry above `index`, and returns the new base index. If there is no such record, calls
+   * `done` synchronously and returns the current base index.
    */
   compact(index: number, done: (error: Error | null) => void): number {
     const begin = this.#records.beginAbove(index);
@@ -201,21 +197,21 @@ export class LogStore implements StableLog {
   }
 
   /**
-   * To be durable before a snapshot becomes the state: tells the next start why the state is ahead of the log, and
-   * carries what the state does not know.
+   * Writes the install marker, which must be durable before a snapshot replaces the state. After a restart it explains
+   * why the state is ahead of the log, and supplies the chain hash and configuration.
    */
   noteInstall(point: LogPoint, configuration: PlacedConfiguration, done: (error: Error | null) => void): void {
     this.#write([{ type: 'put', key: NOTE_KEY, value: encodeNote({ point, configuration }) }], done, () => {});
   }
 
-  /** Its directory was rolled back, as other servers say. In force at once, and after each start until `heal`. */
+  /** Marks the log as rolled back. Takes effect immediately and survives restarts until `heal`. */
   wound(text: string, done: (error: Error | null) => void): void {
     this.#isWounded = true;
     this.#head = { ...this.#head, wound: text };
     this.#write([], done, () => {});
   }
 
-  /** All that was lost is here again, from the peers. */
+  /** Clears the mark once the lost entries have been replicated again. */
   heal(done: (error: Error | null) => void): void {
     this.#head = { ...this.#head, wound: null };
     this.#write([], done, () => {
@@ -223,7 +219,7 @@ export class LogStore implements StableLog {
     });
   }
 
-  /** Every batch has the head: so the newest batch that can be read proves how far the log went. */
+  /** Every batch includes the head, so the newest readable batch proves how far the log reached. */
   #write(batch: Write[], done: (error: Error | null) => void, show: () => void, isBallot = false): void {
     const { cluster } = this.encoder;
     batch.push({ type: 'put', key: HEAD_KEY, value: encodeHead(cluster, this.#head) });
@@ -234,15 +230,15 @@ export class LogStore implements StableLog {
     if (this.#writes.length === 1) this.#beginNext();
   }
 
-  /** One at a time, so that memory shows them in their order: one that changes the ballot may take longer than the next. */
+  /** Writes run one at a time to stay in order, since one that changes the ballot file may take longer. */
   #beginNext(): void {
     const write = this.#writes[0];
     if (write === undefined) return;
     const { batch, ballot } = write;
-    // After the first error nothing is written any more, and all that waited fails with it.
+    // After the first error, all queued and later writes fail with it.
     if (this.#failure !== null) return this.#finish(write, this.#failure);
     if (ballot === null) return this.#journal.write(batch, (error) => this.#finish(write, error));
-    // Both at once, and done when both are: until then nothing of it was promised.
+    // The two writes can run in parallel, because nothing is acknowledged until both are durable.
     let left = 2;
     let failure: Error | null = null;
     const finishOne = (error: Error | null): void => {
@@ -263,7 +259,7 @@ export class LogStore implements StableLog {
   }
 
   #startAnew({ point, configuration }: LogReset): Write[] {
-    // At the base itself only the chain was unknown.
+    // A reset to the current base only fills in its unknown chain hash.
     const inForce = point.index === this.#head.base.index ? this.#head.configuration : configuration;
     this.#nextConfigurations = [inForce];
     this.#head = { ...this.#head, base: point, durable: point, configuration: inForce };

@@ -3,7 +3,7 @@ import { Configurations, type PlacedConfiguration } from './configuration.ts';
 import { type EntryId, entryBytes, type LogEntry, type LogPoint, type StableLog } from './types.ts';
 
 /**
- * One view of the whole log: the durable part, read through `StableLog`, and the tail that is not durable yet.
+ * The core's view of the whole log: the durable part (`StableLog`) and the tail that is not yet durable.
  *
  *   base < first … handedOn … committed … last      applied <= handedOn <= committed <= last
  */
@@ -12,7 +12,7 @@ export class RaftLog {
   readonly unstable: Unstable;
   readonly configurations: Configurations;
   committed: number;
-  /** Up to here entries were given to the state machine. */
+  /** The last index delivered to the state machine. */
   handedOn: number;
   applied: number;
 
@@ -43,12 +43,12 @@ export class RaftLog {
     return { index: this.lastIndex, term: this.term(this.lastIndex) as number };
   }
 
-  /** Durable here up to this index. */
+  /** The last index that is durable on this server. */
   get stableIndex(): number {
     return this.unstable.snapshot === null ? this.unstable.offset - 1 : 0;
   }
 
-  /** Undefined for what is compacted or does not exist yet. */
+  /** Returns undefined if the entry is compacted or does not exist yet. */
   term(index: number): number | undefined {
     const entry = this.unstable.entry(index);
     if (entry !== undefined) return entry.term;
@@ -58,7 +58,7 @@ export class RaftLog {
     return this.stable.term(index);
   }
 
-  /** For an index whose `term` is known. */
+  /** Requires that `term(index)` is defined. */
   point(index: number): LogPoint {
     const entry = this.unstable.entry(index);
     if (entry !== undefined) return { index, term: entry.term, chain: entry.chain };
@@ -72,13 +72,13 @@ export class RaftLog {
     return this.term(id.index) === id.term;
   }
 
-  /** Is a log that ends with `id` at least as new as this one? (§5.4.1) */
+  /** True if a log ending at `id` is at least as up to date as this one (§5.4.1). */
   isUpToDate(id: EntryId): boolean {
     const last = this.last;
     return id.term > last.term || (id.term === last.term && id.index >= last.index);
   }
 
-  /** In place of all from the first of them on. */
+  /** Overwrites any existing entries from the first new index on. */
   append(entries: readonly LogEntry[]): void {
     const first = entries[0];
     if (first === undefined) return;
@@ -88,8 +88,8 @@ export class RaftLog {
   }
 
   /**
-   * A leader's entries after `previous`, which must match. Only what is new or conflicts is touched: a late, short
-   * append must not cut what a later one brought. Gives the index of the last entry that is known to match.
+   * Appends the leader's entries after `previous`, which must match. Entries already present are skipped, so a delayed,
+   * shorter append cannot truncate a later one. Returns the last index known to match the leader.
    */
   accept(previous: EntryId, entries: readonly LogEntry[]): number {
     assert(this.matches(previous));
@@ -99,8 +99,8 @@ export class RaftLog {
   }
 
   /**
-   * The newest place at or below `index` whose term is at most `term`: no newer place can match a log that has `term`
-   * at `index`. Term 0 stands for "compacted, unknown".
+   * Returns the last entry at or below `index` whose term is at most `term`; no later entry can match a log that has
+   * `term` at `index`. A result with term 0 is compacted, so its term is unknown.
    */
   findConflictByTerm(index: number, term: number): EntryId {
     let at = index;
@@ -112,7 +112,7 @@ export class RaftLog {
     return { index: 0, term: 0 };
   }
 
-  /** Entries from `low` on, at least one; undefined if `low` is durable but not in memory. `low` is not compacted. */
+  /** Returns entries from `low` on, or undefined if they must be read from disk. `low` must not be compacted. */
   slice(low: number, high: number, bytesMax: number): readonly LogEntry[] | undefined {
     if (low >= high) return [];
     assert(low >= this.firstIndex && high <= this.lastIndex + 1, `log: slice ${low}..${high}`);
@@ -126,7 +126,7 @@ export class RaftLog {
     return [...durable, ...limitBytes(this.unstable.entries, 0, high - offset, rest)];
   }
 
-  /** The end (exclusive) of what may be handed on: committed, and durable here. */
+  /** Exclusive end of the entries that may be applied: those both committed and locally durable. */
   get handOnEnd(): number {
     return Math.min(this.committed, this.stableIndex) + 1;
   }
@@ -144,7 +144,7 @@ export class RaftLog {
     this.applied = index;
   }
 
-  /** The state machine stands at `point` now, whatever the log held before. */
+  /** Resets the log to `point` after a snapshot, discarding its entries. */
   restore(point: LogPoint, configuration: PlacedConfiguration): void {
     assert(point.index >= this.committed);
     this.unstable.restore(point);
@@ -155,7 +155,7 @@ export class RaftLog {
   }
 }
 
-/** At least one entry of [from, to), then as many as fit. */
+/** Returns as many entries of [from, to) as fit in `bytesMax`, but at least one. */
 export function limitBytes(
   entries: readonly LogEntry[],
   from: number,
@@ -172,15 +172,15 @@ export function limitBytes(
 }
 
 /**
- * The tail of the log that is not known to be durable.
+ * The tail of the log that is not yet known to be durable.
  *
  *   durable ...  | handed out to be written | not yet handed out |
  *                offset                     inProgressEnd        lastIndex + 1
  *
- * It hides whatever the durable log holds from `offset` on: a write that will cut that is under way.
+ * It shadows the durable log from `offset` on, which a pending write will truncate.
  */
 export class Unstable {
-  /** A snapshot that the durable log has not been reset to yet. */
+  /** A snapshot point to which the durable log has yet to be reset. */
   snapshot: LogPoint | null = null;
   isSnapshotInProgress = false;
   offset: number;
@@ -204,7 +204,7 @@ export class Unstable {
     return this.entries[index - this.offset];
   }
 
-  /** What has not been handed out. Handed out by `acceptInProgress`, so that nothing is written twice. */
+  /** Returns the entries not yet being written. Call `acceptInProgress` next, so that none is written twice. */
   next(): readonly LogEntry[] {
     return this.entries.slice(this.#inProgressEnd - this.offset);
   }
@@ -214,10 +214,10 @@ export class Unstable {
     if (this.snapshot !== null) this.isSnapshotInProgress = true;
   }
 
-  /** Forgets what is durable. The caller has checked that the receipt is of the present term. */
+  /** Drops entries that are now durable. The caller must check that the receipt is from the current term. */
   stableTo(id: EntryId): void {
     const entry = this.entry(id.index);
-    // Overwritten since, or forgotten already: the receipt of the newer write will tell.
+    // Already dropped, or overwritten, in which case the newer write's receipt covers it.
     if (entry === undefined || entry.term !== id.term) return;
     const count = id.index + 1 - this.offset;
     this.entries = count === this.entries.length ? [] : this.entries.slice(count);
@@ -239,7 +239,7 @@ export class Unstable {
     this.entries = [];
   }
 
-  /** Appends; what conflicts is dropped here, whether or not it was handed out. */
+  /** Drops conflicting entries, even if they are being written. */
   truncateAndAppend(entries: readonly LogEntry[]): void {
     const first = entries[0]?.index ?? this.lastIndex + 1;
     assert(first <= this.lastIndex + 1, `unstable: gap before ${first}, last is ${this.lastIndex}`);

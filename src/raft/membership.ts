@@ -1,25 +1,27 @@
 /**
- * What a change of membership makes of a configuration (thesis §4, joint consensus only). Rules: the leader's side is in
- * `reconfiguration`.
+ * Computes the configuration that results from a membership change (thesis §4, joint consensus only). The leader
+ * applies it in `reconfiguration.ts`.
  *
- *   add      learner, with or without the wish to vote          one plain entry, for the voters stay the same
- *   promote  a learner that is to vote once it has caught up    one plain entry
- *   remove   a learner: one plain entry; a voter: a joint entry, which the leader leaves again once it is committed
- *   (on its own, the leader: learners that have caught up become voters, and replace whom they replace, in a joint entry)
+ *   add      adds a learner, optionally to become a voter     one simple entry, as the voters do not change
+ *   promote  marks a learner to become a voter                one simple entry
+ *   remove   a learner: one simple entry; a voter: a joint entry, then a final one once that is committed
+ *
+ * When a marked learner has caught up, the leader makes it a voter, and removes the voter it replaces, in a joint
+ * entry.
  */
 import type { Configuration, ConfigurationChange, Learner } from './raft-protocol.ts';
 
 export type ChangeResult =
   | { readonly type: 'changed'; readonly configuration: Configuration }
-  /** The configuration says already what is asked for. */
+  /** The configuration already satisfies the request. */
   | { readonly type: 'unchanged' }
-  /** Not possible, whoever asks and whenever. The message is for people. */
+  /** Retrying will not help. `message` is shown to the operator. */
   | { readonly type: 'invalid'; readonly message: string };
 
 export const VOTERS_MAX = 7;
 const LEARNERS_MAX = 7;
 
-/** `configuration` is the one in force, and not joint. */
+/** `configuration` must be the one in effect, and not joint. */
 export function changeMembership(configuration: Configuration, change: ConfigurationChange): ChangeResult {
   switch (change.type) {
     case 'add':
@@ -31,7 +33,7 @@ export function changeMembership(configuration: Configuration, change: Configura
   }
 }
 
-/** These learners become voters, and those whom they replace leave: both majorities count until it is committed. */
+/** Returns the joint configuration in which `nodes` become voters and the voters they replace leave. */
 export function promoteLearners(configuration: Configuration, nodes: readonly string[]): Configuration {
   const promoted = configuration.learners.filter(({ node }) => nodes.includes(node));
   const replaced = promoted.map(({ replaces }) => replaces);
@@ -43,7 +45,6 @@ export function promoteLearners(configuration: Configuration, nodes: readonly st
   };
 }
 
-/** The second half of a change. */
 export function leaveJoint(configuration: Configuration): Configuration {
   return { ...configuration, outgoing: [] };
 }
@@ -65,7 +66,7 @@ function add(configuration: Configuration, change: Extract<ConfigurationChange, 
   return withLearners(configuration, [...others, { node, becomesVoter, replaces }]);
 }
 
-/** Asked again after it was done, or a mistake. */
+/** Adding an existing voter is either a retry of a finished change or a mistake. */
 function addVoter({ voters }: Configuration, change: Extract<ConfigurationChange, { type: 'add' }>): ChangeResult {
   const { node, becomesVoter, replaces } = change;
   if (!becomesVoter) return invalid(`${node} is a voter: remove it first`);
@@ -97,23 +98,23 @@ function remove(configuration: Configuration, node: string): ChangeResult {
     configuration: {
       voters: voters.filter((voter) => voter !== node),
       outgoing: voters,
-      // There is nobody left to replace: the learner becomes a voter beside the others.
+      // A learner that was to replace this voter becomes an additional voter instead.
       learners: learners.map((learner) => (learner.replaces === node ? { ...learner, replaces: null } : learner)),
     },
   };
 }
 
-/** False where nobody is known to vote. */
+/** False if no voters are known. */
 export function votesAlone({ voters, outgoing }: Configuration, node: string): boolean {
   return voters.length > 0 && [...voters, ...outgoing].every((voter) => voter === node);
 }
 
-/** nodeIds of all who belong to a cluster of this configuration, ascending. */
+/** Returns the node IDs of all voters and learners, sorted. */
 export function serversOf({ voters, outgoing, learners }: Configuration): readonly string[] {
   return [...new Set([...voters, ...outgoing, ...learners.map(({ node }) => node)])].sort();
 }
 
-/** Looks ahead: all learners that are to vote must find room, or the change would wait for ever. */
+/** Checks the voter limit now, counting future promotions; otherwise a learner could wait forever. */
 function withLearners(configuration: Configuration, learners: readonly Learner[]): ChangeResult {
   const sorted = [...learners].sort(byNode);
   const next = { ...configuration, learners: sorted };
@@ -143,5 +144,5 @@ function invalid(message: string): ChangeResult {
   return { type: 'invalid', message };
 }
 
-/** One byte says how long a name is in the bytes of a configuration. */
+/** A node ID's length is encoded in one byte. */
 const NODE_BYTES_MAX = 255;

@@ -1,14 +1,14 @@
-/** The raft channel to the other servers: messages as frames, and what is sent only so that somebody is heard. */
+/** Sends and decodes Raft frames, and sends the periodic probes. */
 import type { Shell } from './shell.ts';
 import type { Message } from './types.ts';
 import { decodeMessage, encodeMessage } from './wire.ts';
 
 export class PeerWire {
   readonly #shell: Shell;
-  /** Ticks. */
+  /** In ticks. */
   #untilGreeting = 0;
   #greetings = 0;
-  /** Clients wait at this server, or may. */
+  /** Whether clients are, or may be, waiting on this server. */
   #isAttended = true;
   #ticksAlone = 0;
 
@@ -21,7 +21,7 @@ export class PeerWire {
     send(message.to, 'raft', encodeMessage(message, logStore.encoder));
   }
 
-  /** Undefined, and a line in the log, for one that cannot be read. */
+  /** Logs a warning and returns undefined if the frame is malformed. */
   read(from: string, body: Uint8Array): Message | undefined {
     const { nodeId, logStore, log } = this.#shell.options;
     const message = decodeMessage(body, from, nodeId, logStore.encoder);
@@ -34,7 +34,7 @@ export class PeerWire {
     this.noteClient();
   }
 
-  /** The leader has heard in a greeting that nobody waits here: now somebody does. */
+  /** Records client activity. If this server had reported itself idle, notifies the leader immediately. */
   noteClient(): void {
     this.#ticksAlone = 0;
     const { state } = this.#shell.raft;
@@ -50,15 +50,15 @@ export class PeerWire {
     if (this.#untilGreeting <= 0) this.#greetPeers();
   }
 
-  /** Followers only answer. So that the transport notices a leader's death, something is sent to one that is silent. */
+  /** Followers normally only respond. Probing a silent leader lets the transport detect that it is gone. */
   #probeLeader(): void {
     const { raft } = this.#shell;
     if (raft.silentLeader !== null) this.send(raft.probe(raft.silentLeader));
   }
 
   /**
-   * Followers have nothing else to say to each other, and yet must be heard in this life when they ask for votes: a frame of
-   * a life that is known to nobody there is dropped, and so is one that is meant for a former life of the other.
+   * Followers send each other nothing else, but must know each other's current incarnation before an election: the
+   * transport drops frames from an unknown incarnation and frames addressed to an old one.
    */
   #greetPeers(): void {
     this.#greetings += 1;
@@ -70,8 +70,8 @@ export class PeerWire {
 }
 
 const GREETING_TICKS = 10;
-/** Of this life, which nobody may have heard yet; later ones are for what was lost. */
+/** Probe often after a start, while peers may not know this incarnation. Later probes only make up for lost ones. */
 const FIRST_GREETINGS = 10;
 const CALM_GREETING_TICKS = 50;
-/** Whoever comes back sooner costs no message. */
+/** Ticks without clients before a server reports itself idle. Shorter gaps cost no extra message. */
 const CALM_TICKS = 100;

@@ -4,38 +4,38 @@ import { Ring } from '../actors/ring.ts';
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 
 /**
- * What the leader knows of one follower.
+ * The leader's view of one follower.
  *
  *   probe ──── accepted ───► replicate     probe: one message per heartbeat until the logs are known to match
- *     ▲  ◄──── rejected ────    │          replicate: optimistic, a window of messages in flight
- *     │                         │          snapshot: entries are compacted; nothing is sent until it is there
+ *     ▲  ◄──── rejected ────    │          replicate: optimistic, with a window of in-flight messages
+ *     │                         │          snapshot: no appends until the snapshot has been sent
  *     └── sent, or failed ── snapshot ◄── next entry compacted
  */
 export class Progress {
   state: ProgressState = 'probe';
   match: number;
   next: number;
-  /** The highest commit index that a message to this follower carried. */
+  /** The highest commit index sent to this follower. */
   sentCommit = 0;
-  /** Heard from since the last check of the quorum. */
+  /** Whether it has responded since the last quorum check. */
   isRecentlyActive = false;
-  /** The same of the period before, so that what an operator sees does not flicker. */
+  /** The same for the previous period, so that the reported status does not flicker. */
   wasRecentlyActive = false;
-  /** A heartbeat was sent that may also repair what is stuck. Those of reads come too often for that. */
+  /** Set by a periodic heartbeat, whose response restarts stalled replication. Read heartbeats come too often. */
   isHeartbeatDue = false;
-  /** The newest round of reads that it has answered a heartbeat of. */
+  /** The latest read round it has acknowledged. */
   readPosition = 0;
-  /** Its log has lost entries: nothing that it says counts, until it says that it is whole (decision 0016). */
+  /** It has lost entries, and counts towards no quorum until it reports that it has recovered (decision 0016). */
   isWounded = false;
-  /** It has asked for a snapshot, since its state is lost: it cannot take over before it has one. */
+  /** It has lost its state and requested a snapshot. It cannot take over as leader until it has one. */
   needsState = false;
-  /** No client waits there: it learns of a commit with the next entry or heartbeat. */
+  /** It has no waiting clients, so it can learn of commits with the next append or heartbeat. */
   isCalm = false;
-  /** A leaver is told so for a while. Null: a member. */
+  /** Ticks for which a removed server is still replicated to, so that it learns of its removal. Null for a member. */
   ticksToLeave: number | null = null;
-  /** No append until a heartbeat's answer, or an append's, shows that the follower listens. */
+  /** No appends are sent until the follower responds to a heartbeat or an append. */
   isPaused = false;
-  /** The shell reads entries for this follower from disk. */
+  /** Entries for this follower are being read from disk. */
   isReading = false;
   readonly inflights: Inflights;
 
@@ -46,7 +46,7 @@ export class Progress {
     this.inflights = new Inflights(inflightCountMax, inflightBytesMax);
   }
 
-  /** `snapshotIndex`: of the snapshot that was sent. The follower will have it, as far as anybody knows. */
+  /** `snapshotIndex` is the index of the snapshot just sent, which the follower is assumed to have. */
   becomeProbe(snapshotIndex = 0): void {
     this.#reset('probe');
     this.next = Math.max(this.match, snapshotIndex) + 1;
@@ -64,7 +64,7 @@ export class Progress {
     this.sentCommit = Math.min(this.sentCommit, this.match);
   }
 
-  /** It has lost entries, and it is not known which: the one case in which match goes back. `next` is tried first. */
+  /** Probes again from `next` after the follower lost part of its log. Only here does `match` decrease. */
   restart(next = this.next): void {
     this.#reset('probe');
     this.match = 0;
@@ -72,7 +72,7 @@ export class Progress {
     this.sentCommit = 0;
   }
 
-  /** The follower has everything up to `index`. False if that is no news. */
+  /** Records that the follower matches up to `index`. Returns false if that was already known. */
   advance(index: number): boolean {
     if (index <= this.match) return false;
     this.match = index;
@@ -81,7 +81,7 @@ export class Progress {
     return true;
   }
 
-  /** The follower rejected an append after `rejected`; `hint` is where it may match. False if the answer is stale. */
+  /** Handles a rejected append after index `rejected`; the logs may match at `hint`. Returns false if stale. */
   retreat(rejected: number, hint: number): boolean {
     if (this.state === 'replicate') {
       if (rejected <= this.match) return false;
@@ -113,7 +113,7 @@ export class Progress {
     return this.state === 'snapshot' || this.isPaused || this.isReading;
   }
 
-  /** Would an empty append tell this follower of a higher commit index? */
+  /** True if an empty append would raise this follower's commit index. */
   canRaiseCommit(commit: number): boolean {
     return commit > this.sentCommit && this.sentCommit < this.next - 1;
   }
@@ -125,7 +125,7 @@ export class Progress {
   }
 }
 
-/** Append messages on their way to one follower, oldest first, bounded in number and in bytes. */
+/** The window of unacknowledged appends to one follower, oldest first, limited by count and by bytes. */
 export class Inflights {
   readonly #messages = new Ring<{ readonly lastIndex: number; readonly bytes: number }>();
   readonly #countMax: number;
@@ -146,7 +146,7 @@ export class Inflights {
     return this.#bytes;
   }
 
-  /** One message may overshoot the bytes, so that a large entry passes at all. */
+  /** The last message may exceed the byte limit, so that a large entry can still be sent. */
   get isFull(): boolean {
     return this.count === this.#countMax || this.#bytes >= this.#bytesMax;
   }

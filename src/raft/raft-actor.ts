@@ -1,9 +1,9 @@
 /**
- * The shell of the core: it obeys `Raft.ready`, and turns time, frames and finished writes into calls of the core.
+ * The actor that drives the core. It turns ticks, frames and completed writes into calls, and carries out `Raft.ready`.
  *
- * One write is in flight at a time. What arrives meanwhile, proposals as well as appends from a leader, waits and
- * becomes the next write together: batches grow by themselves as load does. A `flush` sent to itself lands behind all
- * messages that are queued already, so one turn's messages make one batch even when the disk is idle.
+ * One write is in flight at a time. Proposals and appends that arrive meanwhile form the next write, so batches grow
+ * with load. The actor sends itself `flush`, which queues behind waiting messages, so these share a batch even if the
+ * disk is idle.
  */
 import type { Actor, ActorContext, Reply } from '../actors/actor.ts';
 import { CodedError, unreachable } from '../base/errors.ts';
@@ -27,7 +27,7 @@ export function createRaftActor(
 }
 
 class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
-  /** How long a server goes without a leader at least. */
+  /** The minimum election timeout. */
   readonly #electionMs: number;
   readonly #wire = new PeerWire(this);
   readonly #ticks: TickTimer;
@@ -38,9 +38,9 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
   readonly #compaction: Compaction;
   readonly #announcements: Announcements;
   readonly #transferAsks = new TransferAsks(this);
-  /** Handed on and not applied: bounded, so that a slow state machine slows agreement instead of filling memory. */
+  /** Delivered but unapplied entries. Bounded, so that a slow state machine causes backpressure. */
   readonly #unapplied = new Inflights(UNAPPLIED_ENTRIES_MAX, UNAPPLIED_BYTES_MAX);
-  /** Ticks that the write under way has taken; null: there is none. */
+  /** Age in ticks of the write in flight, or null if there is none. */
   #writingTicks: number | null = null;
 
   constructor(options: RaftActorOptions, context: ActorContext<RaftMessage, RaftAnswer>) {
@@ -59,7 +59,7 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
     this.#leaderHint = new LeaderHint(limits.heartbeatTicks * TICK_MS, clock, (delayMs) =>
       context.after(delayMs, { type: 'unreachable', node: this.raft.state.leader ?? '' }),
     );
-    // A lone voter need not wait whether somebody else leads.
+    // A sole voter need not wait for an election timeout.
     if (this.raft.state.isAlone) this.raft.campaign();
     this.scheduleFlush();
   }
@@ -111,7 +111,7 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
     this.#transferAsks.end(null);
   }
 
-  /** What was proposed before it goes first, and with it what it lacks to the follower that takes over. */
+  /** Appends queued proposals first, so that they are replicated to the new leader. */
   #transfer(to: string | null, reply: Reply<RaftAnswer>): void {
     this.#proposals.append();
     this.#transferAsks.begin(to, this.context.clock.monotonic() + this.#electionMs, reply);
@@ -131,7 +131,7 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
     this.scheduleFlush();
   }
 
-  /** From any server of the cluster: one that this server does not know as a member may be one by a newer entry. */
+  /** Accepts non-members too: the sender may be in a configuration that this server has not yet received. */
   #takeFrame(from: string, channel: 'raft' | 'bulk', body: Uint8Array): void {
     const { state } = this.raft;
     if (from === state.id) return;
@@ -153,7 +153,7 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
     this.options.metrics.gauge('carillon_raft_applied_index', index);
     this.#unapplied.freeUpTo(index);
     const { role, log } = this.raft.state;
-    // There may be more to apply, or followers may have to hear of the commit.
+    // There may be more entries to apply, or followers to notify of the commit.
     if (role === 'leader' || log.handedOn < log.handOnEnd - 1) this.scheduleFlush();
   }
 
@@ -180,13 +180,13 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
 
   #flush(): void {
     this.flushBegins();
-    // On a server that leads no longer they are refused by that, and need not wait for a disk that may hang.
+    // A former leader rejects queued proposals right away, without waiting for a disk that may be stalled.
     if (this.#writingTicks === null || this.raft.state.role !== 'leader') this.#proposals.append();
     this.#reads.begin(this.context.clock.monotonic());
     this.#pump();
   }
 
-  /** Does all that the core asks for, until it asks for nothing more. */
+  /** Carries out the core's work until there is none left. */
   #pump(): void {
     for (let isDone = false; !isDone; ) {
       const { log } = this.raft.state;
@@ -236,7 +236,7 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
     });
   }
 
-  /** Its data directory is an old copy. Each start says so too, until the log has healed. */
+  /** Persists that the data directory is an old copy. The mark survives restarts until the log has recovered. */
   #wound({ from, heard, last }: Rollback): void {
     const { log, logStore, nameOf } = this.options;
     const text = `raft log: it ends at entry ${last}, and server ${nameOf(from)} knows that it had entry ${heard}: the data directory is an old copy`;
@@ -247,7 +247,7 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
     );
   }
 
-  /** The log has all that it had lost. Only once that is durable the server votes again. */
+  /** Persists that the log has recovered. The server may vote again only once that is durable. */
   #heal(): void {
     const done = this.whenDone(() => {
       this.raft.healed();
@@ -284,11 +284,11 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
 const ROLLBACK_REMEDY =
   'This server neither votes nor counts until a leader has sent the entries that are missing. If there is no leader, start the ' +
   'servers that are down, or start this one with its newest directory. If all that is left are old copies, see carillon cluster recover';
-/** The unit of all timeouts; a leader sends a heartbeat each. */
+/** The unit of all timeouts, and the heartbeat interval. */
 const TICK_MS = 100;
 /**
- * A disk that takes longer for one write is as good as broken: the others go on without this server. Counted in ticks, since a process
- * that stood still itself, such as in a paused machine, hears of the end of its write only after the next tick.
+ * A slower write counts as a disk failure and stops the server. Measured in ticks rather than time, because a process
+ * that was suspended, say in a paused VM, sees its next tick before the write's completion.
  */
 const WRITE_TICKS_MAX = 600;
 const WRITE_HANGS = `raft log: the disk has not ended a write for ${(WRITE_TICKS_MAX * TICK_MS) / 1_000} s`;

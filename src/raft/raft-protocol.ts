@@ -1,13 +1,13 @@
 /**
- * What the raft actor says and hears: the seam between agreement and the rest of a server. Bytes in, bytes out.
+ * The messages between the raft actor and the rest of the server. Commands are opaque bytes.
  *
  *   propose, configure, read ──► raft actor ──► committed (to the state actor, in order, each entry once per process)
  *                                   │  ▲ applied, stored
- *                                   └──► role, configuration (to whoever must know who leads, and who votes)
+ *                                   └──► role, configuration (leadership and membership changes)
  */
 import type { ErrorCode } from '../base/errors.ts';
 
-/** `configuration` names the voters and learners; `no-op` opens a term; only `command` has bytes for the state machine. */
+/** `configuration` lists the members, `no-op` starts a term, and `command` carries data for the state machine. */
 export type EntryKind = 'command' | 'no-op' | 'configuration';
 
 export interface Entry {
@@ -20,97 +20,97 @@ export interface Entry {
 export type Role = 'follower' | 'candidate' | 'leader';
 
 /**
- * Who agrees. While `outgoing` is not empty a change is under way, and everything takes two majorities: one of `voters`
- * and one of `outgoing` (joint consensus, thesis §4.3). In force as soon as it stands in a log. All lists ascending.
+ * Cluster membership, in effect as soon as it is in the log. While `outgoing` is not empty, every decision needs a
+ * quorum of both `voters` and `outgoing` (joint consensus, thesis §4.3). All lists are sorted.
  */
 export interface Configuration {
-  /** nodeIds, one to seven. */
+  /** One to seven node IDs. */
   readonly voters: readonly string[];
   readonly outgoing: readonly string[];
-  /** They get the log and do not count. Nobody is a learner and a voter at once. */
+  /** Learners receive the log but count towards no quorum. No node is both a learner and a voter. */
   readonly learners: readonly Learner[];
 }
 
 export interface Learner {
   readonly node: string;
-  /** The leader makes it a voter on its own once it has caught up. */
+  /** If true, the leader promotes it once it has caught up. */
   readonly becomesVoter: boolean;
-  /** The voter that leaves in the same change that makes this one a voter. */
+  /** The voter that is removed in the same change that promotes this learner. */
   readonly replaces: string | null;
 }
 
 export type ConfigurationChange =
-  /** As a learner first. A node that is one already gets the new intent. */
+  /** Adds the node as a learner, or updates an existing learner. */
   | { readonly type: 'add'; readonly node: string; readonly becomesVoter: boolean; readonly replaces: string | null }
-  /** A learner becomes a voter once it has caught up. */
+  /** Makes a learner a voter once it has caught up. */
   | { readonly type: 'promote'; readonly node: string }
-  /** A voter or a learner. A leader that removes itself steps down once that is committed. */
+  /** Removes a voter or a learner. A leader that removes itself steps down once the change is committed. */
   | { readonly type: 'remove'; readonly node: string };
 
-/** To the raft actor. `propose`, `configure`, `read`, `status` and `transfer` are asked, the others are sent. */
+/** Use `ask` for `propose`, `configure`, `read`, `status` and `transfer`, and `send` for the others. */
 export type RaftRequest =
   | {
       readonly type: 'propose';
       readonly data: Uint8Array;
       readonly class: 'client' | 'internal';
-      /** Refused where this server does not lead in this one. */
+      /** If set, the proposal is rejected unless this server is the leader of that term. */
       readonly term?: number;
-      /** Nobody waits at another server for the commit: followers learn of it with the next entry or heartbeat. */
+      /** No other server awaits the commit, so followers can learn of it with the next append or heartbeat. */
       readonly isQuiet?: boolean;
     }
-  /** A frame from another server's raft actor, as it came through the transport. */
+  /** A frame from another server's raft actor. */
   | { readonly type: 'frame'; readonly from: string; readonly channel: 'raft' | 'bulk'; readonly body: Uint8Array }
-  /** The state machine has applied and durably stored everything up to here: the log may be compacted below it. */
+  /** The state is durable up to `index`, so the log may be compacted that far. */
   | { readonly type: 'stored'; readonly index: number }
   | { readonly type: 'applied'; readonly index: number }
   | { readonly type: 'status' }
-  /** Whether clients wait at this server. Until that is said they may, and it hears of each commit at once. */
+  /** Whether clients are waiting here (initially assumed), and so need immediate notice of each commit. */
   | { readonly type: 'attended'; readonly isAttended: boolean }
-  /** A hint of the transport: nobody listens for this server any more. Sooner an election at most, never a wrong one. */
+  /** The transport's hint that `node` is unreachable. It can speed up an election but never affects safety. */
   | { readonly type: 'unreachable'; readonly node: string }
   /**
-   * Asked: hands leadership to `to`, or to the follower that is furthest, as before this server stops.
-   * {@link TransferAnswer} comes when another leads or after one election timeout; at once where this server does not
-   * lead, is alone, or where `to` does not vote.
+   * Transfers leadership to `to`, or to the most up-to-date follower, for example before a shutdown. {@link
+   * TransferAnswer} comes when there is a new leader or after one election timeout. It comes immediately if this server
+   * is not the leader or is the only voter, or if `to` is not a voter.
    */
   | { readonly type: 'transfer'; readonly to?: string }
-  /** Changes who agrees; {@link ConfigureAnswer} says whether the change stands in the leader's log. */
+  /** Changes the membership. {@link ConfigureAnswer} says whether the leader appended the change. */
   | { readonly type: 'configure'; readonly change: ConfigurationChange }
   /**
-   * On any server: {@link ReadAnswer} says how far to apply before an answer sees every write acknowledged before. With
-   * `isPatient` it may wait for the next check of the quorum, up to an election timeout, and costs the leader no frame.
+   * Requests a read index, on any server; see {@link ReadAnswer}. With `isPatient` the read may wait up to an election
+   * timeout for the next quorum check, and so costs the leader no extra frames.
    */
   | { readonly type: 'read'; readonly isPatient?: true };
 
 export type ConfigureAnswer =
-  /** Appended at this place. Where nothing was to change, the place of the configuration that says so already. */
+  /** The appended entry or, if nothing changed, the entry of the current configuration. */
   | { readonly type: 'configured'; readonly index: number; readonly term: number }
   | {
       readonly type: 'configure-refused';
       readonly code: Extract<ErrorCode, 'no-leader' | 'not-leader' | 'conflict' | 'invalid'>;
       readonly leader: string | null;
-      /** For people, where the change itself is refused: conflict (one is under way), invalid. */
+      /** A readable reason, for `conflict` and `invalid`. */
       readonly message: string;
     };
 
 export type ReadAnswer =
-  /** A state that has applied up to here contains all that was acknowledged when the read was asked (ReadIndex, thesis §6.4). */
+  /** A state applied up to `index` includes every write acknowledged before the request (ReadIndex, thesis §6.4). */
   | {
       readonly type: 'read';
       readonly index: number;
-      /** Who answered. A majority has confirmed, after the read was asked, that it leads. */
+      /** The leader, confirmed by a quorum after the read was requested. */
       readonly leader: string | null;
     }
   | { readonly type: 'read-refused'; readonly code: Extract<ErrorCode, 'no-leader' | 'overloaded'> };
 
 export interface TransferAnswer {
   readonly type: 'transferred';
-  /** Who leads now; null: nobody took over. */
+  /** The new leader, or null if the transfer failed. */
   readonly leader: string | null;
 }
 
 export type ProposeAnswer =
-  /** Appended to the leader's log at this place; committed when an entry of this index *and* term is. */
+  /** Appended to the leader's log. The proposal is committed once an entry with this index *and* term is. */
   | { readonly type: 'accepted'; readonly index: number; readonly term: number }
   | {
       readonly type: 'refused';
@@ -123,59 +123,58 @@ export interface RaftStatus {
   readonly role: Role;
   readonly term: number;
   readonly leader: string | null;
-  /** The newest in the log, which is the one in force. */
+  /** The latest configuration in the log. */
   readonly configuration: Configuration;
   readonly isConfigurationCommitted: boolean;
   readonly lastIndex: number;
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly firstIndex: number;
-  /** This server's log has lost entries, and it does not vote until it has them again. */
+  /** This server has lost log entries and does not vote until it has recovered them. */
   readonly isWounded: boolean;
-  /** What a leader knows of the others; empty elsewhere. */
+  /** Empty unless this server is the leader. */
   readonly peers: readonly PeerStatus[];
 }
 
 export interface PeerStatus {
   readonly node: string;
-  /** Its log is known to match the leader's up to here. */
+  /** The last index known to match the leader's log. */
   readonly matchIndex: number;
   readonly state: 'probe' | 'replicate' | 'snapshot';
-  /** Heard within the last election timeout. */
+  /** Whether it has responded recently. */
   readonly isActive: boolean;
   readonly isWounded: boolean;
 }
 
-/** What the raft actor answers; each to its own question. */
 export type RaftAnswer = ProposeAnswer | RaftStatus | TransferAnswer | ConfigureAnswer | ReadAnswer;
 
-/** Who leads, and what keeps this server from leading or following. */
+/** This server's role and leader, and anything that keeps it from taking part. */
 export interface Standing {
   readonly role: Role;
   readonly term: number;
   readonly leader: string | null;
   readonly isReady: boolean;
-  /** The log has lost entries, so this server gives no vote until it has them again. */
+  /** It has lost log entries and does not vote until it has recovered them. */
   readonly isWounded?: true;
-  /** A write to the log does not end, so no leader counts on this server. */
+  /** A log write is stalled, so this server cannot acknowledge entries. */
   readonly isDiskHanging?: true;
-  /** Voters that did not answer the last election, which came to nothing. */
+  /** Voters that did not respond in the last failed election. */
   readonly silentVoters?: readonly string[];
 }
 
-/** From the raft actor to its listener (the state actor). */
+/** Events that the raft actor sends to its listener, the state actor. */
 export type RaftEvent =
-  /** `commitIndex`: how far it goes, which is beyond these entries while the state machine is behind. */
+  /** `commitIndex` is beyond these entries while the state machine is behind. */
   | { readonly type: 'committed'; readonly entries: readonly Entry[]; readonly commitIndex: number }
-  /** `isReady`: it leads, and its no-op is committed *and* handed on. */
+  /** `isReady` means that this server is the leader and its no-op entry is committed *and* delivered. */
   | ({ readonly type: 'role' } & Standing)
-  /** A snapshot from the leader has replaced the state (through `SnapshotPort.receive`). */
+  /** A snapshot from the leader has replaced the state (see `SnapshotPort.receive`). */
   | { readonly type: 'installed'; readonly index: number; readonly term: number }
-  /** The configuration in force is another one, or it is committed now. The first is told at the start. */
+  /** Sent at start-up, and whenever the configuration changes or is committed. */
   | {
       readonly type: 'configuration';
       readonly configuration: Configuration;
-      /** Of its entry; 0: none yet. */
+      /** The index of its entry, or 0 if there is none yet. */
       readonly index: number;
       readonly isCommitted: boolean;
     };
@@ -185,25 +184,25 @@ export interface SnapshotMeta {
   readonly term: number;
 }
 
-/** What the state machine offers to the raft actor, so that a follower too far behind can be given the state itself. */
+/** The state machine's snapshot interface, used to catch up followers that are too far behind for the log. */
 export interface SnapshotPort {
-  /** Freezes the durable state; `reader.meta` is the last entry it contains. */
+  /** Opens a snapshot of the durable state; `reader.meta` is the last entry it includes. */
   open(done: (error: Error | null, reader: SnapshotReader | null) => void): void;
-  /** Starts to receive a state that replaces the present one once `finish` is done; a new call drops an unfinished one. */
+  /** Starts receiving a snapshot, which replaces the state on `finish`. Discards any unfinished one. */
   receive(meta: SnapshotMeta, done: (error: Error | null, writer: SnapshotWriter | null) => void): void;
 }
 
 export interface SnapshotReader {
   readonly meta: SnapshotMeta;
-  /** Chunks of at most 256 KiB in order, then null. */
+  /** Yields chunks of at most 256 KiB in order, then null. */
   next(done: (error: Error | null, chunk: Uint8Array | null) => void): void;
   close(): void;
 }
 
 export interface SnapshotWriter {
   write(chunk: Uint8Array, done: (error: Error | null) => void): void;
-  /** Checks what came, makes it the state, durably. After this the state machine stands at `meta`. */
+  /** Verifies the snapshot and durably installs it as the state. */
   finish(done: (error: Error | null) => void): void;
-  /** Gives up what came. Without effect once it has become the state, also where the caller has not heard of that yet. */
+  /** Discards the snapshot. Has no effect once it is installed, even if `finish` has not called back yet. */
   abort(): void;
 }

@@ -1,25 +1,27 @@
 /**
- * Agreement. This folder makes several servers keep one log; it knows nothing of jobs: bytes in, bytes out.
+ * Raft consensus: keeps one replicated log across servers. Commands are opaque bytes; nothing here knows about jobs.
  *
- *                    step(message)  tick()  propose()          files of the core, all of them rules:
- *   transport, timer ────────────► Raft                        `receiving` by term, `election` who leads,
- *                                    │ ready()                 `replication` the leader's side,
- *               ┌────────────────────┼──────────────┐          `follower` the other, `log` the one view of the log,
- *         messages now        append: one write   committed    `progress` what a leader knows of a follower,
- *               ▼                    ▼              ▼          `configuration`, `membership`, `reads`, `work` …
- *           transport            LogStore       state machine
- *                                    │ durable                 `raft-actor` is the shell: it obeys `ready`
- *                       persisted(receipt), then the answers leave
+ *                    step(message)  tick()  propose()          core/       this class and the algorithm, without I/O
+ *   transport, timer ────────────► Raft                        log/        the durable log
+ *                                    │ ready()                 snapshot/   snapshot transfer between servers
+ *               ┌────────────────────┼──────────────┐          actor/      the actor's parts: requests, timers, peers
+ *         messages now        append: one write   committed    model/      shared types, configurations, encodings
+ *               ▼                    ▼              ▼
+ *           transport            LogStore       state machine  `raft-actor.ts` drives the core and carries out `ready`
+ *                                    │ durable
+ *                       persisted(receipt), then the responses are sent
  *
- * The core is a deterministic function of what it is given: no clock (time is ticks), no I/O, no randomness of its
- * own, no await. Storage is asynchronous: any number of writes may be under way while messages are handled. Three
- * rules make that safe. Answers that count as votes (to appends, to votes, the leader's own and a candidate's own)
- * leave only when what they say is durable. A receipt carries the term in which its write was handed out, and one of
- * an older term marks nothing as durable, for its entries may have been replaced and put back since. Entries are
- * handed on only once they are durable here.
+ * The core is deterministic: it has no clock (time is ticks), I/O, `await` or randomness of its own. Storage is
+ * asynchronous, and messages are handled while writes are in flight. Three rules make that safe:
  *
- * Who agrees stands in the log, in `configuration` entries, and is in force as soon as one is there; a server that has
- * none yet follows whoever leads. Entries of this kind are handed on like all others.
+ *  1. A response that counts towards a quorum (a vote or an acknowledgement, including a server's own) is sent only
+ *     once the state it reports is durable.
+ *  2. A receipt carries the term in which its write was issued. A receipt from an older term marks no entries as
+ *     durable, because they may have been overwritten and put back since.
+ *  3. Entries are delivered to the state machine only once they are durable on this server.
+ *
+ * Membership is stored in `configuration` entries, which take effect when appended and are delivered like any other
+ * entry. A server without a configuration follows any leader.
  */
 import { strict as assert } from 'node:assert';
 import { jointVoteResult, type PlacedConfiguration } from './configuration.ts';
@@ -48,19 +50,18 @@ import { takeAppend, takeCommitted } from './work.ts';
 import { askHowFar, checkHealed } from './wounds.ts';
 
 export type ProposeResult =
-  /** They stand in the log from `index` on. */
+  /** `index` is that of the first appended entry. */
   | { readonly type: 'accepted'; readonly index: number; readonly term: number }
   | { readonly type: 'refused'; readonly code: 'no-leader' | 'not-leader'; readonly leader: string | null };
 
 export class Raft {
-  /** Read by tests, invariants and status; changed only by the core. */
   readonly state: RaftState;
 
   constructor(options: RaftOptions) {
     this.state = new RaftState(options);
   }
 
-  /** A message from a peer, or one of this node's own answers once it is durable. */
+  /** Handles a message from a peer, or one of this server's own responses once it is durable. */
   step(message: Message): void {
     const { state } = this;
     assert(message.to === state.id, 'raft: a message for another node');
@@ -72,7 +73,6 @@ export class Raft {
     checkInvariants(state);
   }
 
-  /** One unit of time has passed. */
   tick(): void {
     const { state } = this;
     state.electionElapsed += 1;
@@ -85,12 +85,12 @@ export class Raft {
     checkInvariants(state);
   }
 
-  /** Begins an election now, with the pre-vote. */
+  /** Starts an election now, beginning with the pre-vote. */
   campaign(): boolean {
     return startElection(this.state);
   }
 
-  /** The caller bounds what is uncommitted. `isQuiet`: nobody waits for their commit. */
+  /** The caller must limit uncommitted bytes. `isQuiet` means that no other server awaits the commit. */
   propose(data: readonly Uint8Array[], isQuiet = false): ProposeResult {
     const { state } = this;
     if (state.role !== 'leader') {
@@ -104,11 +104,12 @@ export class Raft {
     return { type: 'accepted', index, term: state.term };
   }
 
-  /** What is to be done now. Everything in it is handed out once; the shell must do all of it. */
+  /** Returns the pending work. Each item is returned once, so the caller must carry out all of it. */
   ready(room: Room): Ready {
     const { state } = this;
     beginReadRound(state);
-    // Not before it is applied here: whoever asked this server is answered first, and the next append may tell it too.
+    // Notify followers only after applying locally: local clients are answered first, and the next append may carry the
+    // commit index.
     if (state.log.applied === state.log.committed) tellCommit(state, Math.min(state.awaitedIndex, state.log.committed));
     const append = room.append ? takeAppend(state) : null;
     const committed = takeCommitted(state, room);
@@ -122,29 +123,28 @@ export class Raft {
     return { messages, append, committed, reads, snapshots, readResults, rollback, hasHealed };
   }
 
-  /** The snapshot that is being received has waited for the disk for so many ticks. */
+  /** Reports how many ticks the incoming snapshot has been waiting for the disk. */
   snapshotStalled(ticks: number): void {
     this.state.snapshotStalledTicks = ticks;
   }
 
-  /** A write is durable; `StableLog` shows it already. The shell then delivers the answers that waited for it. */
+  /** Call once a write is durable and visible in `StableLog`, then send the responses that waited for it. */
   persisted(receipt: Receipt): void {
     const { log, term } = this.state;
     this.state.isWriting = false;
     this.state.stalledTicks = 0;
-    // Snapshots are committed, so a late receipt of one is as good as a timely one.
+    // A snapshot is always committed, so its receipt is valid in any term.
     if (receipt.resetIndex > 0) log.unstable.stableSnapshotTo(receipt.resetIndex);
     if (receipt.term === term && receipt.last !== null) log.unstable.stableTo(receipt.last);
     checkHealed(this.state);
     checkInvariants(this.state);
   }
 
-  /** The state machine has applied everything up to `index`. */
   applied(index: number): void {
     this.state.log.appliedTo(index);
   }
 
-  /** Answers a `ReadWork`. Empty if the entries were compacted meanwhile. */
+  /** Completes a `ReadWork`. `entries` is empty if they were compacted meanwhile. */
   entriesRead(work: ReadWork, entries: readonly LogEntry[]): void {
     const { state } = this;
     if (work.target === null) {
@@ -155,31 +155,31 @@ export class Raft {
     }
   }
 
-  /** Leader: a change of membership, one at a time. In force when it stands in the log, which is when this returns. */
+  /** Leader only: starts a membership change, one at a time. The new configuration is in effect on return. */
   configure(change: ConfigurationChange): ConfigureAnswer {
     const result = configure(this.state, change);
     checkInvariants(this.state);
     return result;
   }
 
-  /** A linearizable read begins. Its answer comes in `readResults`, if it comes; with `id` it is asked once more. */
+  /** Starts a linearizable read, or retries the one with `id`. Its result, if any, arrives in `readResults`. */
   read(id?: number): AskReadResult {
     return askRead(this.state, id);
   }
 
-  /** Leader: the next tick asks the followers for an answer anyway. What is asked before it costs no frame of its own. */
+  /** True if the leader's next tick is a quorum check. Reads started before it need no frames of their own. */
   get isQuorumDue(): boolean {
     const { role, electionElapsed, limits } = this.state;
     return role === 'leader' && electionElapsed + 1 >= limits.electionTicks;
   }
 
-  /** That the log is whole again is durable. */
+  /** Call once the log's recovery is durable. */
   healed(): void {
     this.state.isWounded = false;
     this.state.wound = null;
   }
 
-  /** Nobody listens for this server any more, or a frame to it was lost: a hint. */
+  /** Handles a hint that `peer` is unreachable or that a frame to it was lost. */
   unreachable(peer: string): void {
     const { state } = this;
     handleUnreachable(state, peer);
@@ -188,29 +188,29 @@ export class Raft {
     checkInvariants(state);
   }
 
-  /** A leader that has not been heard for two heartbeats. The shell sends it a `probe` each tick. */
+  /** The leader, if it has been silent for two heartbeats. The actor then probes it on every tick. */
   get silentLeader(): string | null {
     return silentLeader(this.state);
   }
 
-  /** For the shell, which sends it when there is a reason. */
+  /** Builds a probe; the actor decides when to send it. */
   probe(to: string): Probe {
     return probeTo(this.state, to);
   }
 
-  /** Hands leadership to `target`, or to the follower that is furthest. False if it cannot even begin. */
+  /** Starts a leadership transfer to `target` or the most up-to-date follower. Returns false if it cannot. */
   transfer(target: string | null = null): boolean {
     const hasBegun = beginTransfer(this.state, target);
     checkInvariants(this.state);
     return hasBegun;
   }
 
-  /** Until another leads or an election timeout is over; or it leads for the last time. Proposals are refused meanwhile. */
+  /** True during a transfer, or while a removed leader finishes its log. Proposals are rejected meanwhile. */
   get isTransferring(): boolean {
     return this.state.transfer !== null || this.state.isLeaving;
   }
 
-  /** Leader: a follower has lost its state. False to one that does not lead in this term. */
+  /** Records that a follower has lost its state. Returns false unless this server is the leader of `term`. */
   snapshotRequested(peer: string, term: number): boolean {
     const { role, term: present, progress } = this.state;
     if (role !== 'leader' || term !== present) return false;
@@ -223,15 +223,15 @@ export class Raft {
     handleSnapshotSent(this.state, peer, index, isDone);
   }
 
-  /** Would a snapshot of this place bring anything new? */
+  /** True if a snapshot at `point` would advance this server. */
   wants(point: LogPoint): boolean {
     const { log, needsState } = this.state;
     return point.index > (needsState ? log.base.index : log.committed);
   }
 
   /**
-   * The state is about to be replaced by a snapshot: until `restored` or `installFailed` nothing is handed on.
-   * False if this node has got there on its own; the caller then drops the snapshot.
+   * Suspends the delivery of entries until `restored` or `installFailed`. Returns false if the snapshot is no longer
+   * needed; the caller then discards it.
    */
   beginInstall(point: LogPoint): boolean {
     const { state } = this;
@@ -240,7 +240,7 @@ export class Raft {
     return true;
   }
 
-  /** `configuration` was in force at `point`. */
+  /** `configuration` is the one in effect at `point`. */
   restored(point: LogPoint, configuration: PlacedConfiguration): void {
     assert(this.state.isInstalling);
     this.state.isInstalling = false;
@@ -250,7 +250,7 @@ export class Raft {
     checkInvariants(this.state);
   }
 
-  /** For a snapshot that is of no use: tells the leader where this node stands. */
+  /** Answers an unneeded snapshot by acknowledging this server's commit index to the leader. */
   answerUselessSnapshot(): void {
     const { leader, log, role } = this.state;
     if (role === 'follower' && leader !== null) accept(this.state, leader, log.committed);
@@ -261,12 +261,12 @@ export class Raft {
   }
 }
 
-/** What a tick means to a leader: heartbeats, and the moments at which it has to make room for another. */
+/** Sends heartbeats, and steps down if the disk is stalled or the quorum is lost. */
 function tickLeader(state: RaftState): void {
   const { electionTicks, heartbeatTicks } = state.limits;
-  // A lone voter has nobody to make room for: it waits for its disk.
+  // A sole voter has no successor, so it waits for its disk.
   if (state.stalledTicks > electionTicks && !state.isAlone) {
-    // The others have gone on, and one that is level need not wait for its timeout.
+    // An up-to-date follower can take over without waiting for its election timeout.
     nameSuccessor(state);
     state.becomeFollower(state.term, null);
     return;
@@ -278,7 +278,7 @@ function tickLeader(state: RaftState): void {
       return;
     }
   }
-  // It had the newest log. With that the others can go on, one that has a state as well.
+  // A leader without a state was elected only for its log. Hand over to a server that has both.
   if (state.needsState) beginTransfer(state, null);
   tickTransfer(state);
   tickReconfiguration(state);
@@ -291,7 +291,7 @@ function tickLeader(state: RaftState): void {
   if (isAsking) confirmReads(state);
 }
 
-/** Check-quorum: whether a majority was heard since the last time this was asked. */
+/** CheckQuorum: returns whether a quorum has responded since the last call. */
 function hasActiveQuorum({ progress, electorate, id }: RaftState): boolean {
   const result = jointVoteResult(electorate, (voter) => {
     const one = progress.get(voter);

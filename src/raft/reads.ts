@@ -1,13 +1,12 @@
 /**
- * Linearizable reads without an entry in the log (ReadIndex, thesis §6.4): a follower asks its leader, and a leader a quorum
- * whether it still leads. What waits there is a numbered queue.
+ * Linearizable reads without a log entry (ReadIndex, thesis §6.4). A follower asks its leader, and the leader confirms
+ * with a quorum that it is still the leader.
  *
- *   asks gather ──► round { position, index } ──► a quorum has answered a heartbeat that carried the position
- *                   one at a time                 ──► all of them may read at `index`
+ *   requests queue up ──► round { position, index } ──► a quorum has answered a heartbeat that carried the position
+ *                         one at a time                 ──► all of them may read at `index`
  *
- * The index of a round is the commit index when it begins, which is after all its asks have come. A heartbeat carries
- * the number of the newest round and its answer repeats it, so that an answer to an earlier heartbeat, however late or
- * often it comes, confirms no later round (known bug 9). Maps of contexts would have to tell that by themselves.
+ * A round's index is the commit index when the round starts, which is after all its requests arrived. Heartbeats carry
+ * the latest round's number and responses echo it, so a delayed or duplicated response cannot confirm a later round.
  */
 import { strict as assert } from 'node:assert';
 import { jointCommittedIndex } from './configuration.ts';
@@ -16,50 +15,51 @@ import type { RaftState } from './state.ts';
 import type { ReadRequest } from './types.ts';
 import { noteWoundedLife } from './wounds.ts';
 
-/** `isForwarded`: the question or its answer may get lost, so it is to be repeated. */
+/** If `isForwarded`, the request or its response may be lost, so the caller must retry. */
 export type AskReadResult =
   | { readonly type: 'asked'; readonly id: number; readonly isForwarded: boolean }
   | { readonly type: 'refused'; readonly code: 'no-leader' | 'overloaded' };
 
-/** A read begins here. With `id` the same again, for the first question may have been lost. */
+/** Starts a read on this server. Pass `id` to retry one that may have been lost. */
 export function askRead(state: RaftState, id: number = state.nextReadId): AskReadResult {
   const { role, leader, id: from, term } = state;
   if (leader === null) return { type: 'refused', code: 'no-leader' };
   const isLeader = role === 'leader';
   if (isLeader && !state.readQueue.add({ node: from, id })) return { type: 'refused', code: 'overloaded' };
-  // Not marked as that of a wounded server: what its own question tells the leader need not be told by each client.
+  // Client reads are not flagged `isWounded`: the recovery's own read request already tells the leader.
   if (!isLeader) state.send({ type: 'read-request', from, to: leader, term, id });
   state.nextReadId = Math.max(state.nextReadId, id + 1);
   return { type: 'asked', id, isForwarded: !isLeader };
 }
 
-/** Leader. At the bound of the queue nothing is said: the asker repeats it, and gives up in time. */
+/** Leader only. If the queue is full, the request is dropped; the follower retries and eventually times out. */
 export function handleReadRequest(state: RaftState, message: ReadRequest): void {
   const progress = state.progress.get(message.from);
-  // Before the index of its read is chosen, so that nothing is committed above it by what was lost (decision 0016).
+  // Discard its acknowledgements before choosing the read index, so that lost entries commit nothing above it (decision
+  // 0016).
   if (progress !== undefined && message.isWounded === true) noteWoundedLife(progress);
   state.readQueue.add({ node: message.from, id: message.id });
 }
 
 /**
- * Leader: begins the next round. A new leader does not know what is committed before an entry of its own term is, and
- * its commit index may lie below what was acknowledged (known bug 8): until then reads wait.
+ * Leader only: starts the next round. Reads wait until the leader has committed an entry in its own term, because until
+ * then its commit index may be below acknowledged writes.
  */
 export function beginReadRound(state: RaftState): void {
   if (!openReadRound(state)) return;
-  // At once, for a read should not take a tick. Only those who count are asked.
+  // Send heartbeats now rather than on the next tick, and only to voters.
   for (const voter of state.voters) if (voter !== state.id) sendHeartbeat(state, voter, state.progressOf(voter));
   confirmReads(state);
 }
 
-/** Leader: the heartbeats that leave next carry the question. */
+/** Starts a round without sending anything; the next heartbeats carry it. */
 export function openReadRound(state: RaftState): boolean {
   if (!state.readQueue.isDue || !state.hasCommittedInTerm) return false;
   state.readQueue.begin(state.log.committed);
   return true;
 }
 
-/** Leader: somebody has answered. The position that a quorum has answered counts like an index it has. */
+/** Completes the round once a quorum has acknowledged its position, which is computed like a commit index. */
 export function confirmReads(state: RaftState): void {
   const { readQueue } = state;
   if (readQueue.round === null) return;
@@ -94,7 +94,7 @@ export class ReadQueue {
   #gathering: ReadAsk[] = [];
   #round: ReadRound | null = null;
 
-  /** Of the newest round. Never goes back in the life of a server. */
+  /** The number of the latest round. It never decreases while the process runs. */
   get position(): number {
     return this.#position;
   }
@@ -103,12 +103,12 @@ export class ReadQueue {
     return this.#round;
   }
 
-  /** Is there something to begin, and nothing under way? */
+  /** True if requests are waiting and no round is in progress. */
   get isDue(): boolean {
     return this.#round === null && this.#gathering.length > 0;
   }
 
-  /** False if too many wait. Each is a batch of reads of one server. */
+  /** Returns false if the queue is full. Each request stands for a batch of reads from one server. */
   add(ask: ReadAsk): boolean {
     if (this.#gathering.length >= ASKS_MAX) return false;
     this.#gathering.push(ask);
@@ -122,7 +122,7 @@ export class ReadQueue {
     this.#gathering = [];
   }
 
-  /** A quorum has answered `position`. Gives the round that is over by that. */
+  /** Returns the round that a quorum at `position` completes, if any. */
   confirm(position: number): ReadRound | null {
     const round = this.#round;
     if (round === null || position < round.position) return null;
@@ -130,7 +130,7 @@ export class ReadQueue {
     return round;
   }
 
-  /** Leadership is lost: all that were not answered. */
+  /** Removes and returns all unanswered requests, when leadership is lost. */
   takeAll(): readonly ReadAsk[] {
     if (this.#round === null && this.#gathering.length === 0) return NO_ASKS;
     const asks = [...(this.#round?.asks ?? []), ...this.#gathering];

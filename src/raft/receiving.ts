@@ -1,4 +1,4 @@
-/** What a message does, by its term (thesis §3.3): a later one is adopted, an earlier one answered at most. */
+/** Routes a message by its term (thesis §3.3): a later term is adopted, and a stale message is rejected or ignored. */
 import { strict as assert } from 'node:assert';
 import { answerVote, handleVoteAnswer, handleVoteRequest, isWithinLease, startTransferElection } from './election.ts';
 import { handleAppend, handleHeartbeat, reject } from './follower.ts';
@@ -16,12 +16,13 @@ export function receive(state: RaftState, message: Exclude<Message, Probe>): voi
   else handle(state, message);
 }
 
-/** A message of a later term. False if it is to be ignored altogether. */
+/** Handles a later term. Returns false if the message must be ignored. */
 function adoptTerm(state: RaftState, message: Message): boolean {
-  // Whoever asks while a leader is well was cut off from it; it must not end its term (thesis §4.2.3).
+  // A candidate that campaigns against a healthy leader was partitioned from it, and must not end its term (thesis
+  // §4.2.3).
   if (message.type === 'vote-request' && !message.isTransfer && isWithinLease(state)) return false;
   if (message.type === 'vote-request' && message.isPreVote) return true;
-  // A granted pre-vote carries the term that was asked for, which nobody is in yet.
+  // A granted pre-vote carries the requested term, which has not started yet.
   if (message.type === 'vote-answer' && message.isPreVote && message.isGranted) return true;
   state.becomeFollower(message.term, FROM_LEADER.has(message.type) ? message.from : null);
   return true;
@@ -29,14 +30,14 @@ function adoptTerm(state: RaftState, message: Message): boolean {
 
 function answerOld(state: RaftState, message: Message): void {
   if (message.type === 'append' || message.type === 'heartbeat') {
-    // That leader is deposed and may not know; without a vote request from us, this is how it learns our term.
+    // The sender is a deposed leader. With pre-vote, this rejection may be its only way to learn our term.
     reject(state, message.from, 0, NO_HINT);
   } else if (message.type === 'vote-request' && message.isPreVote) {
     answerVote(state, message, false);
   }
 }
 
-/** A message of this term, or a pre-vote for a later one. */
+/** Handles a message of the current term, or a pre-vote for a later one. */
 function handle(state: RaftState, message: Exclude<Message, Probe>): void {
   switch (message.type) {
     case 'vote-request':
@@ -54,7 +55,7 @@ function handle(state: RaftState, message: Exclude<Message, Probe>): void {
       handleHeartbeat(state, message);
       return;
     case 'append-answer':
-      // Of a server that has left, and was let go, nothing is known any more.
+      // The sender was removed and is no longer tracked.
       if (!state.progress.has(message.from)) return;
       handleAppendAnswer(state, message);
       continueTransfer(state, message.from);

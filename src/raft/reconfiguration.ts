@@ -1,7 +1,7 @@
 /**
- * The leader's side of a change of membership (thesis §4, with joint consensus): takes one change at a time, makes
- * learners voters once they have caught up, and leaves a joint configuration as soon as it is committed, also one that
- * an earlier leader began. A configuration is in force as soon as it stands in the log, here and everywhere.
+ * The leader's side of membership changes (thesis §4, joint consensus). It accepts one change at a time, promotes
+ * learners that have caught up, and leaves a joint configuration once it is committed, even one that an earlier leader
+ * started.
  */
 import { strict as assert } from 'node:assert';
 import { encodeConfiguration, jointVoteResult } from './configuration.ts';
@@ -16,7 +16,7 @@ export function configure(state: RaftState, change: ConfigurationChange): Config
   if (role !== 'leader') {
     return refuse(leader === null ? 'no-leader' : 'not-leader', leader, 'only the leader changes who agrees');
   }
-  // Else two leaders could each begin a change that the other does not know of (known bug 2).
+  // Wait for a commit in this term, or two leaders could each start a change that the other does not know about.
   if (!state.hasCommittedInTerm || state.transfer !== null || state.isLeaving) {
     return refuse('no-leader', null, 'leadership is changing: ask again');
   }
@@ -34,22 +34,22 @@ export function configure(state: RaftState, change: ConfigurationChange): Config
   return { type: 'configured', index: log.lastIndex, term: state.term };
 }
 
-/** After each commit. */
+/** Call after each commit. */
 export function continueReconfiguration(state: RaftState): void {
   if (state.role !== 'leader' || !state.hasCommittedInTerm || !state.isConfigurationCommitted) return;
   const { configuration } = state.log.configurations.latest;
   if (configuration.outgoing.length > 0) {
-    // A successor that was told to stand must not find its log too short.
+    // Append nothing during a transfer: the successor's log must stay up to date.
     if (state.transfer === null) place(state, leaveJoint(configuration));
   } else if (state.isLeaving && state.log.committed === state.log.lastIndex) {
-    // It has led without counting itself until here. Clients that wait for what it took are answered yet.
+    // A removed leader steps down now. Send the commit index first, so that clients on other servers get their
+    // responses.
     tellCommit(state, state.log.committed);
     nameSuccessor(state);
     state.becomeFollower(state.term, null);
   }
 }
 
-/** Leader, each tick. */
 export function tickReconfiguration(state: RaftState): void {
   letGo(state);
   continueReconfiguration(state);
@@ -59,8 +59,8 @@ export function tickReconfiguration(state: RaftState): void {
 }
 
 /**
- * A learner has caught up if it has all that the log held one tick ago, and answers: so it lags by less than a
- * heartbeat, and will not hold up the commits that need it as a voter (thesis §4.2.1).
+ * A learner has caught up if it is responsive and has everything that the log held one tick ago. It then lags by less
+ * than a heartbeat and will not delay commits as a voter (thesis §4.2.1).
  */
 function promoteCaughtUp(state: RaftState): void {
   const { configuration } = state.log.configurations.latest;
@@ -77,7 +77,7 @@ function promoteCaughtUp(state: RaftState): void {
   if (hasActiveMajority(state, next.voters)) place(state, next);
 }
 
-/** Else the change could never be committed, or would be the last one that is. */
+/** Without a responsive quorum of the new voters, the change would never commit, or nothing after it would. */
 function hasActiveMajority(state: RaftState, voters: readonly string[]): boolean {
   const electorate = { voters, outgoing: [] };
   return jointVoteResult(electorate, (voter) => voter === state.id || isActive(state, voter) || undefined) === 'won';
@@ -106,7 +106,7 @@ function place(state: RaftState, configuration: Configuration): void {
   broadcastAppend(state);
 }
 
-/** Who has left goes on getting the log for a while: so it learns that it has, and does not wait for a leader. */
+/** Stops replicating to removed servers, after a delay that lets them learn of their removal. */
 function letGo(state: RaftState): void {
   if (!state.isConfigurationCommitted) return;
   for (const [peer, progress] of state.progress) {

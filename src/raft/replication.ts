@@ -1,4 +1,4 @@
-/** The leader's side: append, send, follow what the followers have, commit (§5.3, §5.4.2). */
+/** The leader's side of replication: sends entries, tracks followers and advances the commit index (§5.3, §5.4.2). */
 import { strict as assert } from 'node:assert';
 import { jointCommittedIndex } from './configuration.ts';
 import { noteReach } from './heard-logs.ts';
@@ -9,15 +9,15 @@ import type { RaftState } from './state.ts';
 import { type AppendAnswer, entryBytes, type HeartbeatAnswer, type LogEntry, type Probe } from './types.ts';
 import { noteWound } from './wounds.ts';
 
-/** Opens the term with an entry of its own, for entries of earlier terms are committed only through one (§5.4.2). */
+/** Starts the term with a no-op entry, because earlier entries commit only through one of this term (§5.4.2). */
 export function becomeLeader(state: RaftState): void {
   state.becomeLeader();
-  // What an earlier leader left uncommitted counts for the quota of nobody: it is bounded by what that one had.
+  // An earlier leader's uncommitted entries do not count against the quota; that leader's quota already bounded them.
   appendEntries(state, 'no-op', [EMPTY]);
   broadcastAppend(state);
 }
 
-/** Appends to the leader's own log. The leader's "I have it" travels the way of all votes: after durability. */
+/** Appends to the leader's own log. As on a follower, the acknowledgement counts only once the write is durable. */
 export function appendEntries(state: RaftState, kind: EntryKind, data: readonly Uint8Array[], isQuiet = false): void {
   assert(state.role === 'leader');
   const entries: LogEntry[] = [];
@@ -39,7 +39,7 @@ export function appendEntries(state: RaftState, kind: EntryKind, data: readonly 
   state.sendAfterAppend({ type: 'append-answer', from: id, to: id, term, index, isRejected: false, hint: NO_HINT });
 }
 
-/** To every follower: what it lacks, or at least the new commit index. */
+/** Sends every follower its missing entries, or at least the commit index. */
 export function broadcastAppend(state: RaftState): void {
   for (const peer of state.progress.keys()) {
     if (peer !== state.id) sendAppend(state, peer, true);
@@ -47,8 +47,8 @@ export function broadcastAppend(state: RaftState): void {
 }
 
 /**
- * To followers that do not know yet that everything up to `index` is committed, unless entries told it on their way. Nothing
- * hangs on an answer, so there is none from a follower that has all: at one commit after another, that halves the frames.
+ * Sends the commit index to followers that do not yet know that `index` is committed. An up-to-date follower does not
+ * respond, which halves the frames when commits come one at a time.
  */
 export function tellCommit(state: RaftState, index: number): void {
   const { id, log } = state;
@@ -59,15 +59,15 @@ export function tellCommit(state: RaftState, index: number): void {
   }
 }
 
-/** A client that comes to a calm server may wait for what is committed already: the next `ready` tells it. */
+/** Records whether a follower is idle. Once it has clients again, the next `ready` sends it the commit index. */
 export function noteCalm(state: RaftState, { from, isCalm }: Probe): void {
   const progress = state.progress.get(from);
   if (progress !== undefined) progress.isCalm = isCalm === true;
 }
 
 /**
- * The heartbeat of a tick. Its answer also gets what is stuck going again. A follower that has everything, and was heard
- * since the last check of the quorum, need not answer: it gets the commit index as news.
+ * Sends the periodic heartbeat, whose response also restarts stalled replication. A follower that is up to date and has
+ * responded since the last quorum check gets only the commit index, which needs no response.
  */
 export function broadcastHeartbeat(state: RaftState): void {
   for (const [peer, progress] of state.progress) {
@@ -81,7 +81,7 @@ export function broadcastHeartbeat(state: RaftState): void {
   }
 }
 
-/** Would the answer to a heartbeat tell the leader nothing new, and nobody wait for it? */
+/** True if a heartbeat response would tell the leader nothing new, and no read or transfer is waiting for one. */
 function isLevel({ log, readQueue, transfer }: RaftState, progress: Progress): boolean {
   const hasAll = progress.state === 'replicate' && !progress.isBlocked && progress.match === log.lastIndex;
   return hasAll && !progress.isWounded && progress.readPosition === readQueue.position && transfer === null;
@@ -97,7 +97,7 @@ function sendNews(state: RaftState, to: string, progress: Progress): void {
 
 export function sendHeartbeat(state: RaftState, to: string, progress: Progress): void {
   const { id: from, term } = state;
-  // Never beyond what the follower is known to have: it could not tell whose entries it would commit.
+  // Never above the follower's match index, or it might commit entries that differ from the leader's.
   const commit = Math.min(progress.match, state.log.committed);
   progress.sentCommit = Math.max(progress.sentCommit, commit);
   state.send({ type: 'heartbeat', from, to, term, commit, position: state.readQueue.position });
@@ -111,9 +111,9 @@ export function handleHeartbeatAnswer(state: RaftState, message: HeartbeatAnswer
   noteWound(progress, message);
   if (!progress.isHeartbeatDue) return;
   progress.isHeartbeatDue = false;
-  // It listens, so what blocks a probe may have been lost; a full window gets an empty append that will be rejected.
+  // The follower is reachable, so resend what may have been lost. With a full window, an empty append detects the loss.
   progress.isPaused = false;
-  // A wounded follower takes the commit index from an append only, and may have nothing else to wait for.
+  // A recovering follower takes the commit index only from appends, and may be waiting for nothing else.
   const isBehind = progress.match < state.log.lastIndex || progress.state === 'probe';
   if (isBehind || progress.isWounded) sendAppend(state, peer, true);
 }
@@ -138,27 +138,27 @@ export function handleAppendAnswer(state: RaftState, message: AppendAnswer): voi
   advanceCommit(state);
   if (peer === state.id) return;
   noteReach(state, peer, Math.min(progress.match, state.log.committed));
-  // Several messages' worth may have waited for the window.
+  // The window may now have space for several messages.
   while (sendAppend(state, peer, false));
 }
 
-/** The shell could not deliver to this follower: stop the optimistic stream. */
+/** Stops optimistic replication to an unreachable follower. */
 export function handleUnreachable(state: RaftState, peer: string): void {
   const progress = state.progress.get(peer);
   if (progress?.state === 'replicate') progress.becomeProbe();
 }
 
-/** The shell has sent a snapshot of `index`, or has failed to. */
+/** Called when the transfer of a snapshot at `index` has finished or failed. */
 export function handleSnapshotSent(state: RaftState, peer: string, index: number, isDone: boolean): void {
   const progress = state.progress.get(peer);
   if (progress !== undefined && isDone) progress.needsState = false;
   if (progress?.state !== 'snapshot') return;
   progress.becomeProbe(isDone ? index : 0);
-  // Waits for the follower's own word (its append answer) or for the next heartbeat's.
+  // Wait for the follower's acknowledgement or its next heartbeat response.
   progress.isPaused = true;
 }
 
-/** Entries that the shell read for a follower. Without any, they were compacted in the meantime. */
+/** Sends entries that were read from disk for a follower. `entries` is empty if they were compacted meanwhile. */
 export function handleEntriesRead(state: RaftState, peer: string, entries: readonly LogEntry[]): void {
   const progress = state.progress.get(peer);
   if (progress === undefined || !progress.isReading) return;
@@ -175,7 +175,7 @@ export function handleEntriesRead(state: RaftState, peer: string, entries: reado
   while (sendAppend(state, peer, false));
 }
 
-/** Sends what comes next to a follower, if it may be sent now. An empty message carries the commit index. */
+/** Sends a follower its next entries if flow control allows. An empty append carries the commit index. */
 export function sendAppend(state: RaftState, peer: string, sendIfEmpty: boolean): boolean {
   const progress = state.progressOf(peer);
   if (progress.isBlocked) return false;
@@ -212,7 +212,7 @@ function sendEntries(state: RaftState, to: string, progress: Progress, entries: 
 }
 
 function wantSnapshot(state: RaftState, peer: string, progress: Progress): boolean {
-  // One that does not answer would only bind a snapshot for nothing.
+  // Do not hold a snapshot open for an unresponsive follower.
   if (!progress.isRecentlyActive) return false;
   progress.becomeSnapshot();
   state.snapshots.push(peer);
@@ -220,21 +220,21 @@ function wantSnapshot(state: RaftState, peer: string, progress: Progress): boole
 }
 
 /**
- * Both sides skip whole terms: the follower's hint is the newest place that may match as seen from there, and the
- * leader goes on from it to the newest place that may match as seen from here. At most one probe per term.
+ * Both sides skip whole terms: the follower hints at its last entry that may match, and the leader searches back from
+ * there in its own log. This takes at most one probe per term.
  */
 function handleRejection(state: RaftState, peer: string, progress: Progress, message: AppendAnswer): void {
   let hint = message.hint.index;
   if (message.hint.term > 0)
     hint = state.log.findConflictByTerm(Math.min(hint, state.log.lastIndex), message.hint.term).index;
-  // It has lost more, again: what it had when it was wounded first is gone as well.
+  // A recovering follower has lost entries again, including some it acknowledged since the first loss.
   if (progress.isWounded && message.hint.index < progress.match) progress.restart(message.index + 1);
   if (!progress.retreat(message.index, hint)) return;
   if (progress.state === 'replicate') progress.becomeProbe();
   sendAppend(state, peer, true);
 }
 
-/** Only an entry of the present term commits by counting; those before it are committed through it (§5.4.2). */
+/** Only an entry of the current term commits by counting replicas; earlier entries commit with it (§5.4.2). */
 function advanceCommit(state: RaftState): void {
   const index = jointCommittedIndex(state.electorate, (voter) => {
     const progress = state.progressOf(voter);

@@ -7,20 +7,20 @@ import { DEFAULT_LIMITS, type RaftLimits } from './state.ts';
 
 export interface RaftActorOptions {
   readonly nodeId: string;
-  /** Opened, and at or ahead of the state. Who votes stands in it. */
+  /** Already opened, and at or ahead of the state. */
   readonly logStore: LogStore;
-  /** What the state machine has durably applied, as given to `openLogStore`. */
+  /** The state machine's durable applied index, as passed to `openLogStore`. */
   readonly appliedIndex: number;
   readonly send: (to: string, channel: 'raft' | 'bulk', body: Uint8Array) => void;
   readonly listener: ActorRef<RaftEvent, unknown>;
   readonly snapshotPort: SnapshotPort;
   readonly metrics: Metrics;
   readonly log: Log;
-  /** For people who read the log; the id where it has none yet. */
+  /** Returns a node's name for log messages, or its ID if the name is unknown. */
   readonly nameOf: (node: string) => string;
-  /** Entries that stay below what the state has stored, for followers that lag. Default 8,192. */
+  /** Entries kept below the state's durable index, for lagging followers. Default 8,192. */
   readonly keepEntries?: number;
-  /** For an active follower the log may grow to this before it is given a snapshot, and further meanwhile. Default 128 MiB. */
+  /** How large the log may grow for an active follower before it gets a snapshot instead. Default 128 MiB. */
   readonly logBytesMax?: number;
   readonly limits?: Partial<RaftLimits>;
 }
@@ -29,16 +29,16 @@ export type RaftMessage =
   | RaftRequest
   | { readonly type: 'tick' }
   | { readonly type: 'flush' }
-  /** Something that a port has finished waits in the actor. */
+  /** Wakes the actor to run queued I/O callbacks. */
   | { readonly type: 'wake' };
 
-/** What the raft actor is to its parts: the core, and the ways back into the actor. */
+/** The raft actor's base class. It gives the actor's components the core and a way to run I/O callbacks. */
 export class Shell {
   readonly options: RaftActorOptions;
   readonly raft: Raft;
   readonly limits: RaftLimits;
   protected readonly context: ActorContext<RaftMessage, RaftAnswer>;
-  /** What ports have finished. Kept here, so that a full mailbox delays it, but cannot lose it. */
+  /** Queued I/O callbacks. Kept outside the mailbox, so that a full mailbox can delay them but not drop them. */
   #finished: (() => void)[] = [];
   #isStopped = false;
   #isFlushDue = false;
@@ -60,21 +60,21 @@ export class Shell {
     });
   }
 
-  /** The core has work. */
+  /** Call when the core may have work. */
   scheduleFlush(): void {
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
     this.context.self.send({ type: 'flush' });
   }
 
-  /** For the callback of a port: `run` is called as part of a message to the actor, which fails with what is thrown there. */
+  /** Runs an I/O callback while the actor handles a message. An exception there fails the actor. */
   later(run: () => void): void {
     if (this.#isStopped) return;
     this.#finished.push(run);
     if (this.#finished.length === 1) this.context.self.send({ type: 'wake' });
   }
 
-  /** The same for a port that may have failed, which ends the actor. */
+  /** Like `later`, for an operation that can fail. An error fails the actor. */
   whenDone(run: () => void): (error: Error | null) => void {
     return (error) =>
       this.later(() => {

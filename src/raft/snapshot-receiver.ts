@@ -6,7 +6,7 @@ import { encodeTransfer, type SnapshotAnswer, type SnapshotChunk } from './wire.
 
 interface Transfer {
   readonly from: string;
-  /** The first. */
+  /** The first chunk. */
   readonly chunk: SnapshotChunk;
   readonly reset: LogReset;
   writer: SnapshotWriter | null;
@@ -15,13 +15,12 @@ interface Transfer {
   isFinishing: boolean;
 }
 
-/** Takes one snapshot at a time; a newer attempt replaces an unfinished one, unless that is being installed already. */
+/** Receives one snapshot at a time. A newer transfer replaces the current one, unless that is being installed. */
 export class SnapshotReceiver {
   readonly #shell: Shell;
-  /** The state stands there. */
   readonly #onInstalled: (reset: LogReset) => void;
   #transfer: Transfer | null = null;
-  /** Since the disk last ended a step. A new attempt does not count as one. */
+  /** Ticks since the disk last completed a step. Starting a new transfer does not reset it. */
   #busyTicks = 0;
 
   constructor(shell: Shell, onInstalled: (reset: LogReset) => void) {
@@ -29,7 +28,7 @@ export class SnapshotReceiver {
     this.#onInstalled = onInstalled;
   }
 
-  /** A chunk from the present leader. */
+  /** Handles a chunk from the current leader. */
   take(from: string, chunk: SnapshotChunk): void {
     const present = this.#transfer;
     const isSame =
@@ -41,7 +40,7 @@ export class SnapshotReceiver {
     else if (present?.isFinishing !== true && !isOlder(present, from, chunk)) this.#start(from, chunk);
   }
 
-  /** Gives the ticks for which a snapshot has waited for the disk. */
+  /** Returns how many ticks the snapshot has been waiting for the disk. */
   tick(): number {
     this.#busyTicks = this.#transfer?.isBusy === true ? this.#busyTicks + 1 : 0;
     return this.#busyTicks;
@@ -83,7 +82,7 @@ export class SnapshotReceiver {
   }
 
   #continue(transfer: Transfer, chunk: SnapshotChunk): void {
-    // The same chunk again while it is being written: the answer is on its way.
+    // A duplicate of the chunk being written; the response will follow.
     if (transfer.isBusy || transfer.writer === null) return;
     if (chunk.offset !== transfer.offset) {
       this.#answer(transfer.from, chunk, transfer.offset, 'next');
@@ -130,7 +129,7 @@ export class SnapshotReceiver {
         }),
       ),
     );
-    // Durable before the state is replaced: it tells the next start why the state is ahead of the log.
+    // The install marker must be durable first: after a restart it explains why the state is ahead of the log.
     options.logStore.noteInstall(reset.point, reset.configuration, noted);
   }
 
@@ -152,7 +151,7 @@ export class SnapshotReceiver {
   }
 }
 
-/** A late chunk of an attempt that the same leader has given up since. */
+/** True for a delayed chunk from a transfer that the same leader has since abandoned. */
 function isOlder(present: Transfer | null, from: string, { term, transfer }: SnapshotChunk): boolean {
   return present?.from === from && present.chunk.term === term && transfer < present.chunk.transfer;
 }

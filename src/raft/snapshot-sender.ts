@@ -3,10 +3,7 @@ import type { Shell } from './shell.ts';
 import type { LogReset } from './types.ts';
 import { encodeTransfer, type SnapshotAnswer } from './wire.ts';
 
-/**
- * Streams one snapshot to one follower: one chunk at a time, the next when the last is acknowledged, again when no
- * answer comes. So it holds at most one chunk in memory, and never more than one on the wire.
- */
+/** Streams a snapshot to one follower, one chunk at a time. Each chunk is resent until it is acknowledged. */
 export class SnapshotSender {
   readonly #shell: Shell;
   readonly #peer: string;
@@ -21,10 +18,7 @@ export class SnapshotSender {
   #isEnded = false;
   #ticksWithoutProgress = 0;
 
-  /**
-   * `transfer` tells this attempt from earlier ones to the same follower. `onEnd` is called once; the index is 0 if it failed
-   * before that was known.
-   */
+  /** `transfer` identifies this attempt. `onEnd` is called once, with index 0 if no snapshot could be opened. */
   constructor(shell: Shell, peer: string, transfer: number, onEnd: (index: number, isDone: boolean) => void) {
     this.#shell = shell;
     this.#peer = peer;
@@ -34,7 +28,7 @@ export class SnapshotSender {
     shell.options.snapshotPort.open((error, reader) => shell.later(() => this.#opened(error, reader)));
   }
 
-  /** Where the follower will stand; infinity while that is not known. */
+  /** The snapshot's index, or Infinity until it is known. */
   get index(): number {
     return this.#place?.point.index ?? Number.POSITIVE_INFINITY;
   }
@@ -47,7 +41,7 @@ export class SnapshotSender {
       this.#offset = answer.offset;
       this.#readNext();
     } else if (answer.offset < this.#offset) {
-      // It has lost what we sent it, by a restart say.
+      // The follower has lost earlier chunks, for example in a restart.
       this.#end(false);
     }
   }
@@ -58,7 +52,7 @@ export class SnapshotSender {
     else if (this.#chunk !== null && this.#ticksWithoutProgress % RESEND_TICKS === 0) this.#sendChunk();
   }
 
-  /** Ends it without a word, for a leader that leads no longer. */
+  /** Stops without calling `onEnd`. */
   close(): void {
     this.#isEnded = true;
     this.#chunk = null;
@@ -75,7 +69,7 @@ export class SnapshotSender {
     this.#reader = reader;
     const { log } = this.#shell.raft.state;
     const { index } = reader.meta;
-    // Else the log does not reach there.
+    // The log must contain the snapshot's last entry.
     if (!log.matches(reader.meta)) return this.#end(false);
     this.#place = { point: log.point(index), configuration: log.configurations.at(index) };
     this.#readNext();
@@ -93,7 +87,7 @@ export class SnapshotSender {
       this.#end(false);
       return;
     }
-    // The end is a chunk of its own, so that each chunk can leave as soon as it is read.
+    // The end is an extra, empty chunk, so that each chunk can be sent without reading ahead.
     this.#isLast = chunk === null;
     this.#chunk = chunk ?? new Uint8Array(0);
     this.#sendChunk();
@@ -117,5 +111,5 @@ export class SnapshotSender {
 }
 
 const RESEND_TICKS = 3;
-/** Without any progress for so long the attempt ends; the follower is probed and gets a new one. */
+/** A transfer without progress for this long fails; the follower is then probed and gets a new one. */
 const PATIENCE_TICKS = 300;

@@ -1,4 +1,4 @@
-/** Snapshots between servers: gives the state to followers that are too far behind, and takes it from a leader. */
+/** Sends snapshots to followers that are too far behind, and receives them from the leader. */
 import type { Shell } from './shell.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
@@ -10,11 +10,11 @@ const ASK_TICKS = 10;
 export class Snapshots {
   readonly #shell: Shell;
   readonly #receiver: SnapshotReceiver;
-  /** At most one to each follower. */
+  /** At most one per follower. */
   readonly #senders = new Map<string, SnapshotSender>();
-  /** Followers that have the state, by the entry where it ends, and still lack more entries than a log keeps for any follower. */
+  /** The snapshot index of each follower that has installed one but is still behind the retained entries. */
   readonly #catchingUp = new Map<string, number>();
-  /** Unique among the transfers of a term, across restarts too: a term has one leader, and a restart ends it. */
+  /** Transfer IDs are unique within a term, even across restarts, because a restart ends the leader's term. */
   #transfers = 0;
   #ticksToAsk = 0;
 
@@ -30,11 +30,11 @@ export class Snapshots {
     else if (transfer?.type === 'snapshot-request') {
       if (raft.snapshotRequested(from, transfer.term) && !this.#senders.has(from)) this.sendTo(from);
     }
-    // A snapshot is only taken from the leader that this node follows. Others repeat theirs until it does.
+    // Accept chunks only from the current leader. A leader we do not know yet will resend.
     else if (transfer?.term === raft.state.term && raft.state.leader === from) this.#receiver.take(from, transfer);
   }
 
-  /** Begins anew if one is on its way. */
+  /** Restarts any transfer in progress. */
   sendTo(peer: string): void {
     const { raft, options } = this.#shell;
     const { term } = raft.state;
@@ -51,8 +51,8 @@ export class Snapshots {
   }
 
   /**
-   * The entry after which followers go on that are being given the state, or have just got it; infinity without any. `kept`: the
-   * log keeps all after this entry anyway.
+   * Returns the lowest index after which followers need entries because they are receiving a snapshot or catching up
+   * from one, or Infinity. The log keeps everything after `kept` anyway.
    */
   lowestIndexNeeded(kept: number): number {
     const { progress, log } = this.#shell.raft.state;
@@ -61,7 +61,7 @@ export class Snapshots {
       const follower = progress.get(peer);
       const match = Math.max(index, follower?.match ?? kept);
       if (match >= kept || match < log.base.index) this.#catchingUp.delete(peer);
-      // One that has gone again holds back nothing.
+      // An unresponsive follower does not hold back compaction.
       else if (follower?.isRecentlyActive || follower?.wasRecentlyActive) lowest = Math.min(lowest, match);
     }
     return lowest;
@@ -73,7 +73,7 @@ export class Snapshots {
     this.#askForState();
   }
 
-  /** This server leads no longer. */
+  /** Call when leadership is lost. */
   stopSending(): void {
     for (const sender of this.#senders.values()) sender.close();
     this.#senders.clear();
@@ -85,7 +85,7 @@ export class Snapshots {
     this.#receiver.close();
   }
 
-  /** The leader sees a log that lacks nothing, so it has to be told. Again and again, for any word may get lost. */
+  /** Requests a snapshot until it arrives, because the leader sees a complete log and would not send one. */
   #askForState(): void {
     const { needsState, leader, term } = this.#shell.raft.state;
     if (!needsState || leader === null) return;

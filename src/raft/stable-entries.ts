@@ -1,21 +1,18 @@
-/** What memory knows of the durable log: its entries, and in which records they lie on disk. */
+/** In-memory indexes of the durable log: its entries, and the journal records that hold them. */
 import { strict as assert } from 'node:assert';
 import type { Write } from '../store/storage.ts';
 import { limitBytes } from './log.ts';
 import type { BlockEncoder } from './log-record.ts';
 import { entryBytes, type LogEntry, type LogPoint } from './types.ts';
 
-/**
- * What memory has of the durable log: term and chain of every entry from its base on, and the newest entries themselves, up to
- * a bound in bytes.
- */
+/** Holds every entry's term and chain hash from the base on, and caches the newest entries up to a byte limit. */
 export class StableEntries {
   readonly #bytesMax: number;
   #base: LogPoint;
   /** `#terms[i]` and `#chains[i]` belong to index `#base.index + i`. */
   #terms: number[] = [];
   #chains: number[] = [];
-  /** The last of them is the last of the log. */
+  /** Always ends with the log's last entry. */
   #newest: LogEntry[] = [];
   #newestBytes = 0;
 
@@ -57,14 +54,14 @@ export class StableEntries {
     return { index, term: this.term(index), chain: this.chain(index) };
   }
 
-  /** Undefined if `low` is not in memory any more. */
+  /** Returns undefined if `low` is no longer cached. */
   slice(low: number, high: number, bytesMax: number): readonly LogEntry[] | undefined {
     const first = this.#firstInMemory;
     if (low < first) return undefined;
     return limitBytes(this.#newest, low - first, Math.min(high - first, this.#newest.length), bytesMax);
   }
 
-  /** Puts entries behind those that are here, or in place of the end. */
+  /** Appends entries, overwriting any from their first index on. */
   put(entries: readonly LogEntry[]): void {
     const first = entries[0];
     if (first === undefined) return;
@@ -79,11 +76,11 @@ export class StableEntries {
       this.#newest.push(entry);
       this.#newestBytes += entryBytes(entry);
     }
-    // Some more than needed, so that the move costs little per entry.
+    // Evict more than necessary, to amortise the cost of shifting the array.
     if (this.#newestBytes > this.#bytesMax) this.#forgetDownTo(this.#bytesMax * 0.75);
   }
 
-  /** `index` is the base from now on. */
+  /** Makes `index` the new base. */
   dropBelow(index: number): void {
     const base = this.at(index);
     this.#forget(0, Math.max(0, index + 1 - this.#firstInMemory));
@@ -125,13 +122,10 @@ export interface LogRecordPlace {
   readonly bytes: number;
 }
 
-/**
- * Where the entries of a log lie in its journal, as of the last write that was asked for. What changes here is a write that
- * the caller has to bring to the journal.
- */
+/** Maps entries to journal records, as of the last requested write. Changes return writes for the caller to apply. */
 export class LogRecords {
   readonly #encoder: BlockEncoder;
-  /** Ascending. */
+  /** In index order. */
   readonly #places: LogRecordPlace[];
   #bytes: number;
 
@@ -141,19 +135,19 @@ export class LogRecords {
     this.#bytes = found.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  /** Of all records, about. */
+  /** Approximate size of all records. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** The record that `index` lies in, if it is not beyond the end. `end`: where the next one starts; the last has none. */
+  /** Finds the record that holds `index`. `end` is the next record's first index, or undefined for the last record. */
   around(index: number): { readonly first: number; readonly end: number | undefined } | undefined {
     const position = this.#lastAtMost(index);
     const place = this.#places[position];
     return place && { first: place.first, end: this.#places[position + 1]?.first };
   }
 
-  /** Puts entries behind those that are here, or in place of the end. */
+  /** Appends entries, overwriting any from their first index on. */
   put(chainBefore: number, entries: readonly LogEntry[]): Write[] {
     const kept = this.#lastAtMost((entries[0]?.index ?? Number.POSITIVE_INFINITY) - 1) + 1;
     const writes = this.#drop(kept, this.#places.length - kept);
@@ -172,15 +166,15 @@ export class LogRecords {
   }
 
   /**
-   * Where the log would begin without the oldest records that hold nothing above `index`; undefined if there is none.
-   * Not all at once: a compaction is one write, and appends wait for it.
+   * Returns the log's first index after dropping the oldest records with no entry above `index`, or undefined if there
+   * are none. Their number is limited, because a compaction is one write and blocks appends.
    */
   beginAbove(index: number): number | undefined {
     const dropped = Math.min(this.#lastAtMost(index + 1), RECORDS_PER_COMPACTION);
     return dropped > 0 ? this.#places[dropped]?.first : undefined;
   }
 
-  /** `begin` as `beginAbove` gave it. */
+  /** `begin` must come from `beginAbove`. */
   dropBelow(begin: number): Write[] {
     return this.#drop(0, this.#lastAtMost(begin));
   }
@@ -196,7 +190,7 @@ export class LogRecords {
     });
   }
 
-  /** Position of the last record that starts at `index` or before it, or -1. */
+  /** Returns the position of the last record that starts at or before `index`, or -1. */
   #lastAtMost(index: number): number {
     let low = 0;
     let high = this.#places.length;

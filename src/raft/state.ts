@@ -20,19 +20,19 @@ import type {
 } from './types.ts';
 import type { Wound } from './wounds.ts';
 
-/** The limits of one core. All in ticks, bytes or messages; the shell says how long a tick is. */
+/** Limits in ticks, bytes or messages. The actor defines the length of a tick. */
 export interface RaftLimits {
-  /** A follower waits a random time in [T, 2T) for a leader; a leader without a quorum for T steps down. */
+  /** A follower's election timeout is random in [T, 2T). A leader steps down after T ticks without a quorum. */
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
-  /** Entries of one append message; one larger entry goes alone. Must fit the transport with its header. */
+  /** Entry bytes per append; a larger entry is sent alone. The whole message must fit the transport's limit. */
   readonly appendBytesMax: number;
-  /** A larger proposal is refused. Must fit the transport as well. */
+  /** Larger proposals are rejected. Must also fit the transport's limit. */
   readonly entryBytesMax: number;
   readonly appendEntriesMax: number;
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
-  /** A leader refuses proposals beyond this: memory stays bounded without a quorum. */
+  /** Beyond this a leader rejects proposals, which bounds memory when there is no quorum. */
   readonly uncommittedBytesMax: number;
 }
 
@@ -49,22 +49,21 @@ export const DEFAULT_LIMITS: RaftLimits = {
 
 export interface RaftOptions {
   readonly id: string;
-  /** Who votes stands in it. */
   readonly log: StableLog;
   readonly hardState: HardState;
-  /** What the state machine has durably applied. Below the base of the log: it needs a snapshot. */
+  /** The state machine's durable applied index. If it is below the log's base, a snapshot is needed. */
   readonly appliedIndex: number;
   readonly random: Random;
   readonly limits?: Partial<RaftLimits>;
-  /** The log has lost entries that this server had acknowledged: no vote until `healed`. */
+  /** The log has lost acknowledged entries, so this server does not vote until `healed`. */
   readonly isWounded?: boolean;
-  /** As this server has noted them. Default: none. */
+  /** The persisted peer indexes, for rollback detection. Default: none. */
   readonly heardLogs?: HeardLogs;
-  /** Default: drawn, so that no answer to a question of an earlier life is taken for one of this. */
+  /** Random by default, so that a response to an earlier incarnation cannot match a new read. */
   readonly firstReadId?: number;
 }
 
-/** What the files of the core share: the fields of a Raft server, and the few steps that every role takes. */
+/** The mutable state of a Raft server, shared by the core's modules, and its role transitions. */
 export class RaftState {
   readonly id: string;
   readonly log: RaftLog;
@@ -76,71 +75,71 @@ export class RaftState {
   vote: string | null;
   leader: string | null = null;
 
-  /** Follower: ticks since it heard a leader or voted. Leader: ticks since the last check of its quorum. */
+  /** Follower: ticks since it heard from a leader or voted. Leader: ticks since the last quorum check. */
   electionElapsed = 0;
   heartbeatElapsed = 0;
   electionTimeout = 0;
   readonly votes = new Map<string, boolean>();
-  /** Voters that did not answer the last election, which came to nothing. Old news while a leader is known. */
+  /** Voters that did not respond in the last failed election. Stale while there is a leader. */
   silentVoters: readonly string[] = [];
-  /** Follower: nobody listens for its leader any more, as a hint says. Until that one is heard or the term changes. */
+  /** Follower: the transport has hinted that the leader is unreachable, and it has not been heard since. */
   isLeaderGone = false;
-  /** Above 0 from such a hint until a leader is followed: elections are repeated soon; this counts them. */
+  /** Counts the fast election retries after such a hint. 0 in normal operation. */
   hurriedElections = 0;
 
-  /** Leader only: index of the entry that opened its term. */
+  /** Leader only: the index of its term's first entry. */
   termStart = 0;
-  /** Leader only; empty in other roles. All members, those who leave and must hear of it, and the leader itself. */
+  /** Leader only: all members, recently removed servers and the leader itself. */
   readonly progress = new Map<string, Progress>();
-  /** Leader only: the newest entry whose commit somebody may wait for at another server. */
+  /** Leader only: the last entry whose commit a client on another server may be waiting for. */
   awaitedIndex = 0;
-  /** Appended by this leader and not committed: one item per append, so that `uncommittedBytes` can be given back. */
+  /** This leader's uncommitted appends, kept to decrease `uncommittedBytes` as they commit. */
   uncommitted: { readonly index: number; readonly bytes: number }[] = [];
   uncommittedBytes = 0;
-  /** A write is handed out and not durable yet. It may have no entries, and proposals wait for it all the same. */
+  /** A write is in flight. It blocks proposals even if it has no entries. */
   isWriting = false;
-  /** Ticks since the log last became durable, while something is not. */
+  /** Ticks for which the log has been waiting for the disk. */
   stalledTicks = 0;
-  /** The same of a snapshot that is being received: the log has nothing to write meanwhile. */
+  /** The same for an incoming snapshot, during which the log has nothing to write. */
   snapshotStalledTicks = 0;
-  /** Leader: it hands its leadership over. */
+  /** Leader only: the leadership transfer in progress. */
   transfer: Transfer | null = null;
-  /** Leader: where its log ended at the last tick, or when it was elected. Who has that has caught up. */
+  /** Leader only: its last index at the previous tick or election. A learner that has it has caught up. */
   lastIndexAtTick = 0;
-  /** Leader: the reads that wait for a quorum. */
+  /** Leader only: reads waiting for a quorum. */
   readonly readQueue = new ReadQueue();
 
-  /** Entries of the log are lost that this server had acknowledged. */
+  /** This server has lost acknowledged entries and is recovering them. */
   isWounded: boolean;
-  /** Wounded: the read whose answer says up to where the log must reach again, and that answer. */
+  /** The progress of that recovery. */
   wound: Wound | null = null;
   nextReadId: number;
   readonly heardLogs: Map<string, number>;
-  /** Since they were last noted on disk. */
+  /** Whether `heardLogs` has changed since it was last persisted. */
   hasHeardMore = false;
-  /** No client has waited at this server for a while. */
+  /** This server is idle: it has had no waiting clients for a while. */
   isCalm = false;
   ticksSinceNote = 0;
 
-  /** May leave at once. */
+  /** Messages that may be sent immediately. */
   messages: Message[] = [];
-  /** Count as votes: leave once what they depend on is durable. */
+  /** Responses that count towards a quorum, and are sent only once the state they report is durable. */
   answers: Message[] = [];
   reads: ReadWork[] = [];
   snapshots: string[] = [];
   readResults: ReadResult[] = [];
   hasHealed = false;
   rollback: Rollback | null = null;
-  /** Term, vote and commit as the last write has them. */
+  /** The term, vote and commit index of the last issued write. */
   handedOut: HardState;
-  /** Committed entries that were read from disk, next to be handed on. */
+  /** Committed entries read from disk, to be delivered next. */
   readEntries: readonly LogEntry[] = [];
   isReadingToHandOn = false;
-  /** A snapshot replaces the state right now: nothing is handed on. */
+  /** A snapshot is being installed, so no entries are delivered. */
   isInstalling = false;
   /**
-   * The state lacks entries that are compacted here, so only a snapshot helps. Until it is there nothing is handed on. The
-   * log is whole, so this server votes, acknowledges and may even win; but then it hands over to one with a state.
+   * The state is behind the log's base, so no entries are delivered until a snapshot arrives. The log is intact, so
+   * this server still votes and acknowledges. If it wins an election, it transfers leadership to a server with a state.
    */
   needsState: boolean;
 
@@ -161,12 +160,12 @@ export class RaftState {
     this.#drawElectionTimeout();
   }
 
-  /** Of both sides of a change that is under way. */
+  /** Includes the outgoing voters of a joint configuration. */
   get voters(): readonly string[] {
     return this.log.configurations.voters;
   }
 
-  /** Nobody else has a vote, or has one until a change is over. */
+  /** True if there is no other voter, incoming or outgoing. */
   get isAlone(): boolean {
     return this.voters.every((voter) => voter === this.id);
   }
@@ -186,7 +185,6 @@ export class RaftState {
     this.leader = leader;
   }
 
-  /** A follower has heard its leader. */
   heardLeader(leader: string): void {
     assert(this.role === 'follower');
     this.leader = leader;
@@ -199,7 +197,7 @@ export class RaftState {
 
   becomePreCandidate(): void {
     assert(this.role !== 'leader');
-    // Neither term nor vote change: a pre-vote only asks.
+    // A pre-vote changes neither the term nor the vote.
     this.votes.clear();
     this.role = 'pre-candidate';
     this.leader = null;
@@ -230,28 +228,27 @@ export class RaftState {
     own.isRecentlyActive = true;
   }
 
-  /** Leader: begins to replicate to a server, of which nothing is known. */
+  /** Leader only: starts replicating to `peer`, assuming nothing about its log. */
   track(peer: string, next: number): void {
     const { inflightMessagesMax, inflightBytesMax } = this.limits;
     this.progress.set(peer, new Progress(0, next, inflightMessagesMax, inflightBytesMax));
   }
 
-  /** The disk takes no writes. No leader may count on this server, which can acknowledge nothing. */
+  /** The disk is stalled, so this server cannot acknowledge entries and must not count as active. */
   get isDiskHanging(): boolean {
     return Math.max(this.stalledTicks, this.snapshotStalledTicks) > HANGING_TIMEOUTS * this.limits.electionTicks;
   }
 
-  /** Is every configuration up to the one in force committed? */
   get isConfigurationCommitted(): boolean {
     return this.log.configurations.latest.index <= this.log.committed;
   }
 
-  /** Leader: it votes no more, which is committed. It takes nothing new, and leads until all that it has is committed. */
+  /** True for a leader whose removal is committed. It rejects proposals and steps down once its log commits. */
   get isLeaving(): boolean {
     return !this.isVoter && this.hasCommittedInTerm && this.isConfigurationCommitted;
   }
 
-  /** Leader: has an entry of its term been committed? Before, it does not know what is (§8). */
+  /** A leader does not know the true commit index until it has committed an entry of its own term (§8). */
   get hasCommittedInTerm(): boolean {
     return this.role === 'leader' && this.log.committed >= this.termStart;
   }
@@ -271,7 +268,7 @@ export class RaftState {
     this.answers.push(message);
   }
 
-  /** Says in an answer what this server must not hide. */
+  /** Flags the message if this server is recovering, so that the leader does not count it. */
   markWound<Answer extends AppendAnswer | HeartbeatAnswer | ReadRequest>(answer: Answer): Answer {
     return this.isWounded ? { ...answer, isWounded: true } : answer;
   }
@@ -281,7 +278,7 @@ export class RaftState {
     if (term !== this.term) {
       this.term = term;
       this.vote = null;
-      // What an older leader was to be told of may be cut before it is written, and so would never have been there.
+      // Drop unsent acknowledgements to the old leader: their entries may be overwritten before they are ever written.
       this.answers = this.answers.filter(({ type }) => type !== 'append-answer');
     }
     this.leader = null;
@@ -300,7 +297,7 @@ export class RaftState {
     this.reads = this.reads.filter((read) => read.target === null);
   }
 
-  /** One more election in a hurry. After a few that came to nothing there is no reason to hurry any more. */
+  /** Counts a fast retry, and returns to the normal timeout after a few failures. */
   #hurryOn(): void {
     this.hurriedElections = this.hurriedElections < HURRIED_ELECTIONS_MAX ? this.hurriedElections + 1 : 0;
     this.#drawElectionTimeout();
@@ -309,14 +306,14 @@ export class RaftState {
   #drawElectionTimeout(): void {
     const { electionTicks } = this.limits;
     const hurried = this.hurriedElections;
-    // At least two ticks, for the first may come at once; and a wider choice each time, so that rivals part.
+    // At least two ticks, since the first may come immediately. The range widens with each retry to break split votes.
     if (hurried > 0) this.electionTimeout = randomInteger(this.random, 2, 2 + hurried);
     else this.electionTimeout = randomInteger(this.random, electionTicks, 2 * electionTicks - 1);
   }
 }
 
 const HURRIED_ELECTIONS_MAX = 5;
-/** Election timeouts that one write may take: a disk under load takes seconds. */
+/** Election timeouts before a write counts as stalled. A disk under load can take seconds. */
 const HANGING_TIMEOUTS = 10;
-/** Half of what fits an id on the wire: the other half is for those that follow the first. */
+/** Half the range of a u48, which leaves space to count up from the first ID. */
 const READ_IDS = 2 ** 47;

@@ -1,7 +1,7 @@
 /**
- * Ticks from the monotonic clock. A follower that hears its leader needs no timer for them: each heartbeat brings the tick that
- * is due about then. So the timer waits for two heartbeats and half a tick, and wakes the thread only if none comes. Not for
- * one: Node also wakes for the next timer that was cancelled, so each of these costs a wake-up after all.
+ * Derives ticks from the monotonic clock. On a follower, each heartbeat delivers the tick that is due at about that
+ * time, and the timer fires only after two and a half ticks of silence. It waits two heartbeats rather than one because
+ * Node also wakes up for the next cancelled timer, which would cancel out the saving.
  */
 import type { Clock, Timer } from '../base/time.ts';
 
@@ -11,11 +11,11 @@ export class TickTimer {
   readonly #after: (delayMs: number) => Timer;
   /** When the last tick was due. */
   #lastMs: number;
-  /** How much later than it is due the next may come. */
+  /** How late the next tick may be. */
   #patienceMs = 0;
   #timer: Timer | null = null;
 
-  /** `after` sends the actor a message, with which it calls `take`. */
+  /** `after` schedules a message on which the actor calls `take`. */
   constructor(tickMs: number, clock: Clock, after: (delayMs: number) => Timer) {
     this.tickMs = tickMs;
     this.#clock = clock;
@@ -24,18 +24,18 @@ export class TickTimer {
     this.#arm();
   }
 
-  /** A heartbeat comes late, or the timer's own message has met a full mailbox. */
+  /** True if a heartbeat is late or the timer's message has not been delivered. */
   get isLate(): boolean {
     return this.#clock.monotonic() - this.#lastMs >= this.tickMs + (this.#patienceMs || this.tickMs);
   }
 
   /**
-   * The ticks that are due, and from when on the next is. A process that slept must not let all timeouts fire at once:
-   * what is over two ticks late never was.
+   * Returns the number of ticks due and rearms the timer. At most two are returned, so that all timeouts do not fire at
+   * once after the process was suspended.
    */
   take(): number {
     const nowMs = this.#clock.monotonic();
-    // Nobody was heard: ticks go on from here, so that silence lasts as long as with a timer of its own.
+    // No heartbeat came. Shift the schedule, so that timeouts last as long as with a plain timer.
     this.#lastMs += this.#patienceMs;
     this.#patienceMs = 0;
     const due = Math.max(0, Math.floor((nowMs - this.#lastMs) / this.tickMs));
@@ -45,7 +45,7 @@ export class TickTimer {
     return ticks;
   }
 
-  /** The leader has just been heard. True: that brings a tick, which counts behind what was heard. */
+  /** Call on a message from the leader. Returns true if a tick is due, which the caller applies after the message. */
   takeWithHeartbeat(): boolean {
     const toleranceMs = this.tickMs / 2;
     const isDue = Math.abs(this.#lastMs + this.tickMs - this.#clock.monotonic()) <= toleranceMs;

@@ -1,25 +1,24 @@
 /**
- * Leadership that is handed over (thesis §3.10), so that a server can stop without a second of silence: no proposals
- * any more, the follower gets what it lacks, and once it is level it is told to stand for election at once. Its vote
- * requests say so, since everybody else has heard the leader a moment ago. What comes too late changes nothing: after
- * one election timeout the leader goes on as before.
+ * Leadership transfer (thesis §3.10), which lets a leader shut down without an election timeout. The leader rejects
+ * proposals, brings the target up to date and tells it to campaign immediately. The target's vote requests are flagged
+ * to bypass the leader lease. If the transfer takes longer than an election timeout, the leader resumes.
  */
 import { sendAppend } from './replication.ts';
 import type { RaftState } from './state.ts';
 
 export interface Transfer {
-  /** Null: the first follower that is heard. */
+  /** Null means the first eligible follower that responds. */
   readonly target: string | null;
-  /** Somebody wants this one: no other will do. */
+  /** The caller chose this target, so no other may be used. */
   readonly isNamed: boolean;
   readonly elapsed: number;
 }
 
-/** To `target`, or to the follower that is furthest. False if there is nobody to hand over to, or nothing to hand over. */
+/** Starts a transfer to `target` or the most up-to-date follower. Returns false if no transfer is possible. */
 export function beginTransfer(state: RaftState, target: string | null): boolean {
   const isPossible = state.role === 'leader' && !state.isAlone;
   if (!isPossible || (target !== null && !canTakeOver(state, target))) return false;
-  // A second request neither prolongs the first, nor moves it unless it names somebody else.
+  // A second request neither extends nor redirects the transfer, unless it specifies another target.
   if (state.transfer !== null && (target === null || target === state.transfer.target)) return true;
   const chosen = target ?? furthestFollower(state);
   state.transfer = { target: chosen, isNamed: target !== null, elapsed: 0 };
@@ -27,7 +26,7 @@ export function beginTransfer(state: RaftState, target: string | null): boolean 
   return true;
 }
 
-/** A follower was heard. Also repeats the word that got lost. */
+/** Call on each response from a follower. Resends `timeout-now` in case it was lost. */
 export function continueTransfer(state: RaftState, peer: string): void {
   const { transfer } = state;
   if (transfer === null || peer === state.id) return;
@@ -35,19 +34,19 @@ export function continueTransfer(state: RaftState, peer: string): void {
   if (state.transfer?.target === peer) tellIfLevel(state, peer);
 }
 
-/** A target that is gone makes room for the next follower that is heard; one that was asked for ends the transfer. */
+/** Drops an unreachable target. If the caller chose it, the transfer ends; otherwise another follower replaces it. */
 export function leaveTarget(state: RaftState, peer: string): void {
   if (state.transfer?.target !== peer) return;
   state.transfer = state.transfer.isNamed ? null : { ...state.transfer, target: null };
 }
 
-/** The configuration has changed: who does not vote any more cannot take over, and is waited for no longer. */
+/** After a configuration change, aborts the transfer if its target is no longer eligible. */
 export function reviewTransfer(state: RaftState): void {
   const target = state.transfer?.target ?? null;
   if (target !== null && !canTakeOver(state, target)) state.transfer = null;
 }
 
-/** A leader that is about to step down names who goes on, if anybody is level, and spares the others a timeout. */
+/** Before stepping down, tells an up-to-date follower to campaign, which saves an election timeout. */
 export function nameSuccessor(state: RaftState): void {
   const successor = furthestFollower(state);
   if (successor !== null) tellIfLevel(state, successor);
@@ -66,7 +65,7 @@ function canTakeOver(state: RaftState, peer: string): boolean {
   return progress !== undefined && !progress.isWounded && !progress.needsState;
 }
 
-/** Null if nobody has been heard since the last check of the quorum. */
+/** Returns null if no eligible follower has responded since the last quorum check. */
 function furthestFollower(state: RaftState): string | null {
   const active = [...state.progress].filter(
     ([peer, progress]) => progress.isRecentlyActive && canTakeOver(state, peer),

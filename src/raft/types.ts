@@ -1,4 +1,4 @@
-/** The words of the pure core: what it keeps, what it says to its peers, and what it asks of its shell. */
+/** The core's data types: log entries, messages between peers, and the work it hands to the raft actor. */
 import type { PlacedConfiguration } from './configuration.ts';
 import type { HeardLogs, Rollback } from './heard-logs.ts';
 import type { Entry } from './raft-protocol.ts';
@@ -8,29 +8,26 @@ export interface EntryId {
   readonly term: number;
 }
 
-/** A place in the log together with the hash of everything up to it. */
+/** A log position with the chain hash of all entries up to it. */
 export interface LogPoint extends EntryId {
   readonly chain: number;
 }
 
-/**
- * In place of a chain that nobody knows: at the base of a wounded log that starts anew where the state stands. The
- * leader's word on that place is taken for it.
- */
+/** The chain hash at the base of a damaged log that was reset to the state's index. The leader's hash replaces it. */
 export const UNKNOWN_CHAIN = -1;
 
-/** Where a log starts anew, with the configuration in force there. */
+/** The point to which a log is reset, with the configuration in effect there. */
 export interface LogReset {
   readonly point: LogPoint;
   readonly configuration: PlacedConfiguration;
 }
 
-/** An entry that has found its place: `chain` is the hash of the chain before it and of its own content. */
+/** `chain` hashes the previous entry's chain hash and this entry's content. */
 export interface LogEntry extends Entry {
   readonly chain: number;
 }
 
-/** What must survive a crash beside the entries. `commit` may lag behind what was known: it is never synced alone. */
+/** Persistent state besides the entries. `commit` may be stale, because it is never synced on its own. */
 export interface HardState {
   readonly term: number;
   readonly vote: string | null;
@@ -47,22 +44,22 @@ interface Addressed {
 
 export interface Append extends Addressed {
   readonly type: 'append';
-  /** The place just before `entries` in the leader's log. */
+  /** The leader's entry just before `entries`. */
   readonly previous: LogPoint;
   readonly entries: readonly LogEntry[];
   readonly commit: number;
-  /** Without entries, only for the sake of `commit`: it is answered only if the follower lacks something. */
+  /** The message only carries `commit`. The follower responds only to reject it. */
   readonly isNews?: true;
 }
 
 export interface AppendAnswer extends Addressed {
   readonly type: 'append-answer';
-  /** Accepted: the follower's log matches the leader's up to here. Rejected: `previous.index` of what it answers. */
+  /** If accepted, the last index that matches the leader's log. If rejected, the request's `previous.index`. */
   readonly index: number;
   readonly isRejected: boolean;
-  /** Only if rejected: the newest place where the logs may still agree, as the follower sees it. */
+  /** If rejected, the follower's last entry that may still match. */
   readonly hint: EntryId;
-  /** The log of who answers has lost entries: whatever it acknowledged before, it does not count (decision 0016). */
+  /** The sender has lost entries, so none of its acknowledgements count (decision 0016). */
   readonly isWounded?: true;
 }
 
@@ -70,7 +67,7 @@ export interface VoteRequest extends Addressed {
   readonly type: 'vote-request';
   readonly isPreVote: boolean;
   readonly last: EntryId;
-  /** The leader itself asked for this election: that it was heard a moment ago is no reason to refuse. */
+  /** The leader requested this election, so voters ignore its lease. */
   readonly isTransfer?: true;
 }
 
@@ -83,23 +80,23 @@ export interface VoteAnswer extends Addressed {
 export interface Heartbeat extends Addressed {
   readonly type: 'heartbeat';
   readonly commit: number;
-  /** Number of the newest round of reads; 0 before the first. */
+  /** The number of the latest read round; 0 before the first. */
   readonly position: number;
 }
 
 export interface HeartbeatAnswer extends Addressed {
   readonly type: 'heartbeat-answer';
-  /** That of the heartbeat which this answers, so that a late answer confirms nothing newer. */
+  /** Echoes the heartbeat's position, so that a delayed response cannot confirm a later round. */
   readonly position: number;
   readonly isWounded?: true;
 }
 
-/** To the leader: up to where must I apply for a read that begins now? (ReadIndex, thesis §6.4) */
+/** Asks the leader for the index up to which the sender must apply before reading (ReadIndex, thesis §6.4). */
 export interface ReadRequest extends Addressed {
   readonly type: 'read-request';
-  /** Of the asker, unique among all its lives, so that an answer meant for an earlier one is not taken. */
+  /** Unique across the sender's restarts, so that a response to an earlier incarnation is ignored. */
   readonly id: number;
-  /** The question of a server that has lost entries, and begins to heal (decision 0016). */
+  /** The sender has lost entries and is starting its recovery (decision 0016). */
   readonly isWounded?: true;
 }
 
@@ -109,23 +106,23 @@ export interface ReadAnswer extends Addressed {
   readonly index: number;
 }
 
-/** From a leader that hands over to a follower that is level: stand for election now. */
+/** Tells an up-to-date follower to campaign immediately, in a leadership transfer. */
 export interface TimeoutNow extends Addressed {
   readonly type: 'timeout-now';
 }
 
 /**
- * Changes neither term nor role. To a leader that has fallen silent, so that the transport learns whether anybody listens
- * there; and to everybody once a second, later each five, so that each life is known before it asks for a vote, and so is a
- * log that is shorter than it was (`heard-logs.ts`).
+ * Changes neither term nor role. Sent to a silent leader, so that the transport can tell whether it is reachable. Also
+ * sent to all peers, every second after a start and then every five, to announce this incarnation before any election
+ * and to detect rollbacks (`heard-logs.ts`).
  */
 export interface Probe extends Addressed {
   readonly type: 'probe';
-  /** Up to here the sender's log is durable and committed; 0: it does not say. */
+  /** The sender's last durable, committed index; 0 if not reported. */
   readonly held: number;
-  /** The same of the receiver's log, as far as the sender has ever heard; 0: it has not. */
+  /** The highest such index that the sender has seen on the receiver; 0 if none. */
   readonly heard: number;
-  /** No client has waited at the sender for a while. */
+  /** The sender is idle: it has had no waiting clients for a while. */
   readonly isCalm?: true;
 }
 
@@ -141,33 +138,33 @@ export type Message =
   | TimeoutNow
   | Probe;
 
-/** Says which state a write made durable. Comes back to `persisted`; the term tells a stale one (ABA). */
+/** Identifies what a write made durable, for `persisted`. The term detects stale receipts (the ABA problem). */
 export interface Receipt {
   readonly term: number;
-  /** The last entry of the log when the write was handed out, or null if nothing was unstable. */
+  /** The log's last entry when the write was issued, or null if all entries were already durable. */
   readonly last: EntryId | null;
-  /** Index of the snapshot that the log was reset to by this write, or 0. */
+  /** The snapshot index to which this write reset the log, or 0. */
   readonly resetIndex: number;
 }
 
 /**
- * One atomic write. `entries` may start below the end of the durable log: what conflicts is cut in the same write.
- * `answers` count as votes and leave only once the write is durable; those to the node itself are stepped back.
+ * One atomic write. If `entries` start inside the durable log, they overwrite its tail. Send `answers` only once the
+ * write is durable, and pass those addressed to this server to `step`.
  */
 export interface AppendWork {
   readonly reset: LogReset | null;
   readonly entries: readonly LogEntry[];
-  /** The chain just before `entries`; 0 without any. */
+  /** The chain hash just before `entries`; 0 if there are none. */
   readonly chainBefore: number;
-  /** Null when term and vote are as the last write left them. */
+  /** Null if there is nothing to write, only `answers` to send. */
   readonly hardState: HardState | null;
   readonly answers: readonly Message[];
   readonly receipt: Receipt;
-  /** Absent: the note about other logs stays as it is. */
+  /** Peer indexes to persist, if any. */
   readonly heardLogs?: HeardLogs;
 }
 
-/** Entries that are not in memory. The shell reads them and calls `entriesRead`. `target` null: to be handed on here. */
+/** Entries to read from disk and pass to `entriesRead`. `target` is a follower, or null for the state machine. */
 export interface ReadWork {
   readonly target: string | null;
   readonly term: number;
@@ -176,51 +173,51 @@ export interface ReadWork {
   readonly bytesMax: number;
 }
 
-/** What became of a read that was asked here; index null: refused, for this server no longer leads. */
+/** The result of a local read. `index` is null if this server lost leadership. */
 export interface ReadResult {
   readonly id: number;
   readonly index: number | null;
 }
 
-/** What the shell has room for at this moment. */
+/** How much work the actor can accept right now. */
 export interface Room {
-  /** No write is in flight, or the shell takes several. */
+  /** Whether another write may be issued. */
   readonly append: boolean;
   readonly committedBytes: number;
   readonly committedEntries: number;
 }
 
 export interface Ready {
-  /** May leave at once. */
+  /** May be sent immediately. */
   readonly messages: readonly Message[];
   readonly append: AppendWork | null;
-  /** Durable here and committed: to be applied in order. */
+  /** Committed, locally durable entries, to be applied in order. */
   readonly committed: readonly LogEntry[];
   readonly reads: readonly ReadWork[];
-  /** Followers whose next entry is compacted: the shell streams them a snapshot and calls `snapshotSent`. */
+  /** Followers whose next entry is compacted. Send each a snapshot, then call `snapshotSent`. */
   readonly snapshots: readonly string[];
   readonly readResults: readonly ReadResult[];
-  /** This server has learnt that its log was rolled back: the shell makes the wound durable (`LogStore.wound`). */
+  /** This server has learned that its log was rolled back. Persist that with `LogStore.wound`. */
   readonly rollback: Rollback | null;
-  /** The wound has healed: the shell makes that durable (`LogStore.heal`) and then calls `healed`. */
+  /** The log has recovered. Persist that with `LogStore.heal`, then call `healed`. */
   readonly hasHealed: boolean;
 }
 
-/** The durable part of the log as the core sees it: places always, entries as far as they are in memory. */
+/** The core's view of the durable log. Terms and chain hashes are always available, entries only while cached. */
 export interface StableLog {
-  /** The last place that is compacted away; (0, 0, 0) if nothing is. */
+  /** The last compacted entry; (0, 0, 0) if there is none. */
   readonly base: LogPoint;
   readonly lastIndex: number;
-  /** Ascending by index: first the one in force at `base`, then all that stand in the durable log above it. */
+  /** The configuration in effect at `base`, then all later durable ones in index order. */
   readonly configurations: readonly PlacedConfiguration[];
-  /** For `base.index <= index <= lastIndex`. */
+  /** Requires `base.index <= index <= lastIndex`. */
   term(index: number): number;
   chain(index: number): number;
-  /** Entries in [low, high), at least one, else as many as fit `bytesMax`; undefined if `low` is not in memory. */
+  /** Returns the entries of [low, high) that fit in `bytesMax`, at least one; undefined if `low` is not cached. */
   slice(low: number, high: number, bytesMax: number): readonly LogEntry[] | undefined;
 }
 
-/** What an entry weighs in quotas and message limits: its data and a constant for the rest. */
+/** An entry's size for quotas and message limits: its data plus a fixed overhead. */
 export function entryBytes(entry: { readonly data: Uint8Array }): number {
   return entry.data.length + OVERHEAD_BYTES;
 }

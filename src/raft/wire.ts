@@ -1,7 +1,7 @@
 /**
- * Messages between raft actors in bytes: `u8 version │ u16 group │ u8 type │ u48 term │ …`. Who sent it, to whom, and
- * whether it is whole and genuine, is the envelope's business (cluster/). A decoder gives undefined for whatever it
- * does not know exactly: an unknown version or type, a wrong length, a broken block.
+ * The binary encoding of messages between raft actors: `u8 version │ u16 group │ u8 type │ u48 term │ …`. The envelope
+ * (cluster/) handles addressing, integrity and authentication. Decoders return undefined for an unknown version or
+ * type, a wrong length or a corrupt block.
  */
 import { crc32 } from 'node:zlib';
 import { putPlaced, takePlaced } from './ballot.ts';
@@ -11,21 +11,21 @@ import { putPoint, takePoint } from './log-head.ts';
 import type { BlockEncoder } from './log-record.ts';
 import type { LogPoint, Message } from './types.ts';
 
-/** A piece of a snapshot, stop-and-wait. `offset` counts bytes from the start of the snapshot. */
+/** `offset` is in bytes from the start of the snapshot. */
 export interface SnapshotChunk {
   readonly type: 'snapshot-chunk';
   readonly term: number;
   readonly point: LogPoint;
-  /** Tells this attempt of the sender from its earlier ones. */
+  /** Distinguishes this transfer from the sender's earlier ones. */
   readonly transfer: number;
   readonly offset: number;
   readonly isLast: boolean;
-  /** In force at `point`; with the first chunk only. */
+  /** The configuration in effect at `point`; only in the first chunk. */
   readonly configuration: PlacedConfiguration | null;
   readonly data: Uint8Array;
 }
 
-/** `next`: send from `offset` on. `done`: installed, or not needed. `failed`: give up this attempt. */
+/** `next`: continue from `offset`. `done`: installed or not needed. `failed`: abandon this transfer. */
 export interface SnapshotAnswer {
   readonly type: 'snapshot-answer';
   readonly term: number;
@@ -35,7 +35,7 @@ export interface SnapshotAnswer {
   readonly outcome: 'next' | 'done' | 'failed';
 }
 
-/** To the leader, from a follower whose log is whole and whose state is lost. */
+/** Sent to the leader by a follower that has an intact log but has lost its state. */
 export interface SnapshotRequest {
   readonly type: 'snapshot-request';
   readonly term: number;
@@ -67,7 +67,7 @@ export function encodeMessage(message: Message, blocks: BlockEncoder): Buffer {
       return start(TYPE.voteAnswer, term).u8(flags).end();
     }
     case 'heartbeat': {
-      // In the form of old while nobody reads: servers of earlier builds know no other.
+      // Until the first read, use the original format, which is the only one that older builds know.
       const { commit, position } = message;
       if (position === 0) return start(TYPE.heartbeat, term).u48(commit).end();
       return start(TYPE.roundHeartbeat, term).u48(commit).u48(position).end();
@@ -90,7 +90,7 @@ export function encodeMessage(message: Message, blocks: BlockEncoder): Buffer {
     case 'timeout-now':
       return start(TYPE.timeoutNow, term).end();
     case 'probe': {
-      // Servers of earlier builds take it for an answer to a leader of term 0, and ignore it as they do their own probes.
+      // Encoded as an append response for term 0, which older builds ignore.
       const { held, heard, isCalm } = message;
       return start(TYPE.appendAnswer, NO_TERM)
         .u8(isCalm ? CALM : 0)
@@ -102,14 +102,14 @@ export function encodeMessage(message: Message, blocks: BlockEncoder): Buffer {
   }
 }
 
-/** `from` and `to` are the envelope's. */
+/** `from` and `to` come from the envelope. */
 export function decodeMessage(bytes: Uint8Array, from: string, to: string, blocks: BlockEncoder): Message | undefined {
   const reader = open(bytes);
   const message = reader && read(reader, from, to, blocks);
   return reader?.isAtEnd ? message : undefined;
 }
 
-/** What is cut short reads as zeros; `decodeMessage` notices it. */
+/** A truncated message reads as zeros; `decodeMessage` detects that. */
 function read(reader: ByteReader, from: string, to: string, blocks: BlockEncoder): Message | undefined {
   const [type, term] = [reader.u8(), reader.u48()];
   switch (type) {
@@ -190,7 +190,7 @@ export function encodeTransfer(message: Transfer): Buffer {
     .u48(transfer)
     .u48(offset)
     .u8((isLast ? LAST : 0) | hasPlaced);
-  // The checksum covers whether there is a configuration, too.
+  // The checksum also covers the flag that says whether there is a configuration.
   return writer
     .u32(crc32(data, crc32(placed, hasPlaced)))
     .put(placed)
@@ -243,14 +243,14 @@ function open(bytes: Uint8Array): ByteReader | undefined {
 
 const VERSION = 1;
 const GROUP = 0;
-/** What messages take at most, without entries and data. */
+/** Maximum message sizes, excluding entries and data. */
 const SHORT_BYTES = 32;
 const APPEND_BYTES = 32;
 const CHUNK_BYTES = 43;
 const NOTHING = new Uint8Array(0);
-/** No leader has it. */
+/** No leader ever has term 0. */
 const NO_TERM = 0;
-/** Of a probe, where earlier builds look at no flag. */
+/** A probe flag; older builds ignore the flags of probes. */
 const CALM = 1;
 const REJECTED = 1;
 const WOUNDED = 2;

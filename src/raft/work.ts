@@ -1,4 +1,4 @@
-/** What `ready` hands out: the next write, and the next committed entries. Each once. */
+/** Collects the next write and the next committed entries for `Raft.ready`. Each is returned only once. */
 import { takeHeardLogs } from './heard-logs.ts';
 import { limitBytes } from './log.ts';
 import type { RaftState } from './state.ts';
@@ -14,11 +14,11 @@ export function takeAppend(state: RaftState): AppendWork | null {
   const heardLogs = takeHeardLogs(state);
   const isWrite = entries.length > 0 || reset !== null || isChanged || heardLogs !== null;
   if (!isWrite && state.answers.length === 0) return null;
-  // The commit index goes along with other writes only: alone it is not worth a sync, a leader tells it again.
+  // The commit index is persisted only with other writes. It is not worth its own sync, because the leader resends it.
   const hardState = isWrite ? { term, vote, commit: state.log.committed } : null;
   if (hardState !== null) state.handedOut = hardState;
   state.isWriting ||= isWrite;
-  // Attested anew with each write, so that what an older term's receipt may not mark is marked by the next.
+  // Every receipt covers the whole unstable tail, including entries whose earlier receipt was ignored as stale.
   const last = unstable.entries.length > 0 ? { index: lastIndex, term: state.log.term(lastIndex) as number } : null;
   unstable.acceptInProgress();
   const answers = state.answers;

@@ -1,42 +1,42 @@
 /**
- * A log that has lost entries which it had acknowledged (decision 0016). Until it has them again the server takes part
- * in nothing that a majority decides: it neither votes nor stands, and what it acknowledges does not count.
+ * Recovery of a log that has lost acknowledged entries (decision 0016), flagged as `isWounded`. Until it has them
+ * again, the server does not vote or campaign, and its acknowledgements do not count.
  *
- *   wounded server                        leader
- *     read-request, wounded  ───────────► counts it no more, then asks a quorum of the others
- *     ◄─────────────── read-answer index  all that its lost acknowledgements helped to commit is at or below the index
+ *   recovering server                     leader
+ *     read-request, isWounded ──────────► stops counting it, then confirms with a quorum of the others
+ *     ◄─────────────── read-answer index  every entry that its lost acknowledgements helped commit is at or below it
  *     … follows like a learner …
- *     own log durable and committed up to the index: hasHealed ──► the shell makes it durable ──► healed
+ *     log durable and committed up to the index: hasHealed ──► the actor persists that ──► healed()
  */
 import type { Progress } from './progress.ts';
 import type { RaftState } from './state.ts';
 import { UNKNOWN_CHAIN } from './types.ts';
 
 export interface Wound {
-  /** Of the read that this server asks of its leader. */
+  /** The ID of the read request sent to the leader. */
   readonly readId: number;
-  /** Its answer. Null: none yet. */
+  /** The index that the log must reach, or null until the leader responds. */
   readonly index: number | null;
-  /** The log is whole again; that has yet to become durable. */
+  /** The log has reached that index, but the recovery is not yet persisted. */
   readonly isHealed: boolean;
 }
 
-/** Leader: takes notice of what an answer says about the log it comes from. */
+/** Leader only: records from a response whether the follower is recovering. */
 export function noteWound(progress: Progress, answer: { readonly isWounded?: true }): void {
   const isWounded = answer.isWounded === true;
   if (isWounded === progress.isWounded) return;
   progress.isWounded = isWounded;
-  // Either way what was known of its log is of another time: what it has is learnt, and then counted, anew.
+  // On either transition the known match index is stale, so probe again.
   progress.restart();
 }
 
-/** Leader: the first word of each wounded life, before it can heal. It may have lost more than the life before it had. */
+/** Leader only: handles a recovery request. Always resets the progress, since the follower may have lost more. */
 export function noteWoundedLife(progress: Progress): void {
   progress.isWounded = true;
   progress.restart();
 }
 
-/** Wounded: asks its leader how far the log must reach, again and again until it knows. */
+/** Asks the leader which index the log must reach. Called on every tick, so it retries until there is a response. */
 export function askHowFar(state: RaftState): void {
   const { id: from, leader: to, role, term } = state;
   if (!state.isWounded || role !== 'follower' || to === null || (state.wound?.index ?? null) !== null) return;
@@ -47,7 +47,7 @@ export function askHowFar(state: RaftState): void {
   state.send(state.markWound({ type: 'read-request', from, to, term, id: state.wound.readId }));
 }
 
-/** True if this was the answer that it waited for. It holds under each later leader: what was committed stays so. */
+/** Returns true if the response belongs to the recovery. Its index is committed, so it holds under later leaders. */
 export function learnHowFar(state: RaftState, id: number, index: number): boolean {
   if (state.wound?.readId !== id) return false;
   if (state.wound.index === null) state.wound = { ...state.wound, index };
@@ -55,11 +55,11 @@ export function learnHowFar(state: RaftState, id: number, index: number): boolea
   return true;
 }
 
-/** After each step that may have made the log longer, or durable. */
+/** Call after each step that may have advanced the durable or committed index. */
 export function checkHealed(state: RaftState): void {
   const { wound } = state;
   if (wound === null || wound.index === null || wound.isHealed || state.log.handOnEnd <= wound.index) return;
-  // Its own base is known by the state alone until a leader has told what lies there.
+  // Wait until the leader has supplied the chain hash at the base.
   if (state.log.base.chain === UNKNOWN_CHAIN) return;
   state.wound = { ...wound, isHealed: true };
   state.hasHealed = true;

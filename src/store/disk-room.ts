@@ -4,21 +4,18 @@ import { type Room, roomText, type Shortage, shortageOf } from './shortage.ts';
 
 export interface DiskRoomOptions {
   readonly disk: Pick<Disk, 'room' | 'label'>;
-  /** Less is a shortage; 0: nothing is. */
+  /** Less free space than this is a shortage; 0 disables the check. */
   readonly minFreeBytes: number;
   readonly metrics: Pick<Metrics, 'gauge'>;
   readonly log: Pick<Log, 'info' | 'warn'>;
 }
 
-/**
- * How much room is left where a node keeps its data. Each look shows what the one before has asked for, so that a disk that
- * hangs keeps nobody waiting.
- */
+/** Monitors free disk space. Each poll returns the previous measurement, so a stalled disk blocks no caller. */
 export class DiskRoom {
   readonly #options: DiskRoomOptions;
   #shortage: Shortage | null = null;
   #isAsking = false;
-  /** Looks that can be left out, since nothing fills so much room meanwhile. */
+  /** Polls to skip, because there is too much free space to run out meanwhile. */
   #spared = 0;
 
   constructor(options: DiskRoomOptions) {
@@ -26,7 +23,7 @@ export class DiskRoom {
     this.look();
   }
 
-  /** As of the last look. */
+  /** The result of the last measurement. */
   get shortage(): Shortage | null {
     return this.#shortage;
   }
@@ -50,7 +47,7 @@ export class DiskRoom {
       this.#judge(room);
       if (shortageOf(room, this.#options.minFreeBytes + AMPLE_BYTES, null) === null) this.#spared = SPARED_LOOKS;
     } catch {
-      // A disk that fails ends the node where it is written to; here the last number stays.
+      // Keep the last measurement. A failing disk stops the node on its next write.
     } finally {
       this.#isAsking = false;
     }
@@ -72,6 +69,6 @@ export class DiskRoom {
   }
 }
 
-/** More than a disk takes in five seconds. */
+/** More than a disk can write in five seconds. */
 const AMPLE_BYTES = 16 * 2 ** 30;
 const SPARED_LOOKS = 4;

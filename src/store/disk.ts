@@ -4,33 +4,33 @@ import type { Room } from './shortage.ts';
 import type { Storage } from './storage.ts';
 
 /**
- * A node's data directory as a port: storages by name and small files that are replaced atomically.
- * Twins: `system-disk.ts` (a directory with a lock) and `memory-disk.ts` (crashes, power loss).
+ * The interface to a node's data directory: named stores, and small files that are replaced atomically. Implemented by
+ * `system-disk.ts` (a locked directory) and, for tests, `memory-disk.ts` (crashes and power loss).
  */
 export interface Disk {
-  /** Where it is, for messages to people. */
+  /** The location, for error messages. */
   readonly label: string;
   /**
-   * Opens a storage, making it if it is missing. Two opens of one name share one database (threads included). `memoryBytes` hold what
-   * was written last, and as many what was read last; default 8 MiB.
+   * Opens or creates a store. Opening a name twice, even from different threads, shares one database. `memoryBytes`
+   * sizes both the write buffer and the read cache; default 8 MiB.
    */
   openStorage(name: string, memoryBytes?: number): Promise<Storage>;
-  /** Opens a journal, making it if it is missing; one at a time. Listed and removed as a storage. */
+  /** Opens or creates a journal, which must not be open already. It is listed and removed like a store. */
   openJournal(name: string): Promise<Journal>;
   storageNames(): Promise<readonly string[]>;
-  /** Removes a closed storage with all its rows. Missing is fine. */
+  /** Deletes a closed store. Does nothing if it is missing. */
   removeStorage(name: string): Promise<void>;
-  /** The last durable content, or undefined. */
+  /** Returns the last durable content, or undefined if the file is missing. */
   readFile(name: string): Promise<Uint8Array | undefined>;
-  /** Temporary file, fsync, rename, fsync of the directory: the old content or the new, never a mix. */
+  /** Atomic and durable: writes a temporary file, syncs it, renames it and syncs the directory. */
   replaceFile(name: string, content: Uint8Array): Promise<void>;
-  /** How much still fits; `freeBytes` is Infinity where that is unknown. */
+  /** Returns the free space; `freeBytes` is Infinity if it is unknown. */
   room(): Promise<Room>;
   /** Releases the lock. */
   close(): Promise<void>;
 }
 
-/** Names of storages and files are our own, so a bad one is our bug. */
+/** Names never come from users, so an invalid one is a bug. */
 export function assertDiskName(name: string): void {
   assert(/^[a-z0-9][a-z0-9.-]{0,99}$/.test(name) && name !== 'lock', `not a name for a storage or file: ${name}`);
 }

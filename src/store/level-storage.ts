@@ -7,8 +7,8 @@ import type { Row, ScanRange, Storage, StorageSnapshot, Write } from './storage.
 import { GroupCommit } from './system-group-commit.ts';
 
 /**
- * Opens the LevelDB in `directory`, making it if it is missing. A second open in this process, from any thread, shares
- * the database; one from another process is refused. A thread that only reads opens it in the same way.
+ * Opens or creates the LevelDB in `directory`. Opening it again from any thread of this process shares the database;
+ * another process is refused.
  */
 export async function openLevelStorage(directory: string, memoryBytes = MEMORY_BYTES): Promise<Storage> {
   const level = new ClassicLevel<string, Uint8Array>(directory, {
@@ -26,7 +26,7 @@ export async function openLevelStorage(directory: string, memoryBytes = MEMORY_B
   return new LevelStorage(level);
 }
 
-/** Never an unsynced batch: LevelDB may keep a later synced one and lose it. */
+/** Every batch is synced, because LevelDB may lose an unsynced batch yet keep a later synced one. */
 class LevelStorage extends GroupCommit implements Storage {
   readonly #level: ClassicLevel<string, Uint8Array>;
 
@@ -62,7 +62,7 @@ class LevelStorage extends GroupCommit implements Storage {
       close: () => {
         if (!isOpen) return;
         isOpen = false;
-        // It waits for scans that are under way; after that LevelDB only drops a reference, which cannot fail.
+        // This waits for running scans and then only drops a reference, so it cannot fail.
         void snapshot.close();
       },
     };
@@ -73,7 +73,7 @@ class LevelStorage extends GroupCommit implements Storage {
   }
 
   async #commit(writes: readonly Write[]): Promise<void> {
-    // A chained batch goes straight to the binding: an array of operations costs several times as much.
+    // A chained batch calls the binding directly, and is several times cheaper than an array of operations.
     const chained = this.#level.batch();
     for (const [at, write] of writes.entries()) {
       if (write.type === 'put') chained.put(write.key, write.value);
@@ -115,15 +115,12 @@ class LevelStorage extends GroupCommit implements Storage {
   }
 }
 
-/** Of a large batch, so that others have their turns in between. */
+/** A large batch yields to the event loop after this many writes. */
 const WRITES_PER_TURN = 2_000;
 const SYNCED = { sync: true } as const;
-/**
- * So much waits in memory before it becomes a sorted file, and as much again while that is written. With less each row is merged more
- * often. As much keeps what was read.
- */
+/** The size of the read cache and of each of up to two write buffers. Less would mean more compaction. */
 const MEMORY_BYTES = 8 * 1024 * 1024;
-/** LevelDB hands rows over in pieces of this size; its own default of 16 KiB costs a thread switch per 16 KiB. */
+/** Scans fetch rows in chunks of this size. Each chunk costs a thread switch, and the default is only 16 KiB. */
 const SCAN_BYTES = 256 * 1024;
 
 function levelError(directory: string, error: unknown): CodedError {

@@ -1,20 +1,20 @@
-/** Why a data directory, or a part of it, cannot be opened: what needs a hand is told from what another start may find mended. */
+/** Classifies errors from opening a data directory: transient, or in need of an operator. */
 import { CodedError, messageOf } from '../base/errors.ts';
 
-/** A full disk or quota, a disk that does not answer, and a machine on which too much is open. */
+/** A full disk or quota, an I/O error, or too few file descriptors or memory. */
 const PASSING_CODES: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT', 'EIO', 'EMFILE', 'ENFILE', 'ENOMEM']);
-/** LevelDB gives the same as text only. */
+/** LevelDB reports the same errors only as text. */
 const PASSING_TEXT =
   /No space left on device|Disk quota exceeded|Input\/output error|Too many open files|Cannot allocate memory/;
 
-/** `storage-failed`, after which a supervisor starts the node again, or `directory-unusable`, after which it does not. */
+/** Returns `storage-failed` if a supervisor should restart the node, and `directory-unusable` otherwise. */
 export function openError(what: string, cause: unknown): CodedError {
   const text = messageOf(cause);
   const isPassing = PASSING_CODES.has(codeOf(cause)) || PASSING_TEXT.test(text);
   return new CodedError(isPassing ? 'storage-failed' : 'directory-unusable', `${what}: ${text}`, { cause });
 }
 
-/** The storage says itself that its files are damaged: neither waiting nor another start mends that. */
+/** True if LevelDB reports corruption, which neither waiting nor a restart fixes. */
 export function isDamage(error: unknown): boolean {
   for (let cause = error; cause instanceof Error; cause = cause.cause) {
     if ('code' in cause && cause.code === 'LEVEL_CORRUPTION') return true;
@@ -22,7 +22,7 @@ export function isDamage(error: unknown): boolean {
   return false;
 }
 
-/** Such as ENOENT. */
+/** Returns an error's code, such as ENOENT. */
 export function codeOf(error: unknown): unknown {
   return typeof error === 'object' && error !== null && 'code' in error ? error.code : undefined;
 }

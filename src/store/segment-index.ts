@@ -1,4 +1,4 @@
-/** Where the value of each row of a journal lies. */
+/** The journal's in-memory index, which maps each key to its value's location in a segment. */
 import { crc32 } from 'node:zlib';
 import { RECORD_HEADER_BYTES, type SegmentOperation, sizeOf } from './segment-record.ts';
 
@@ -11,11 +11,11 @@ export interface RowPlace {
 
 export class SegmentIndex {
   readonly #places = new Map<string, RowPlace>();
-  /** How many rows lie in each segment. */
+  /** The number of live rows in each segment. */
   readonly #rows = new Map<number, number>();
   #liveBytes = 0;
 
-  /** Of all keys and values that are still wanted. */
+  /** Total size of all live keys and values. */
   get liveBytes(): number {
     return this.#liveBytes;
   }
@@ -24,7 +24,7 @@ export class SegmentIndex {
     return this.#places.get(key);
   }
 
-  /** Ascending. */
+  /** Sorted. */
   keys(prefix: string): string[] {
     return [...this.#places.keys()].filter((key) => key.startsWith(prefix)).sort();
   }
@@ -37,7 +37,7 @@ export class SegmentIndex {
     return [...this.#places].filter(([, place]) => place.segment === segment);
   }
 
-  /** A durable record, which starts at `start` in its segment. */
+  /** Applies a durable record that begins at offset `start` in its segment. */
   apply(segment: number, start: number, operations: readonly SegmentOperation[]): void {
     let end = start + RECORD_HEADER_BYTES;
     for (const operation of operations) {
@@ -57,8 +57,8 @@ export class SegmentIndex {
   }
 
   /**
-   * What is still wanted was written again before. Anything else that lies there was deleted in a segment that is gone
-   * already: it must not come back.
+   * Live rows were rewritten before the drop. Any row still indexed there was deleted in a segment that is already
+   * gone, and must not reappear.
    */
   #dropBelow(segment: number): void {
     for (const number of this.#rows.keys()) {

@@ -1,16 +1,16 @@
 /**
- * The bytes of a segment file: a header, then records one after another. A record is one synced write. Its header has
- * a checksum of its own, so that a wrong length is known as such, and its last byte is never zero, so that a record
- * whose end never reached the disk differs from one that was changed there. Numbers are big-endian.
+ * The segment file format: a header, then one record per synced write. A record's header has its own checksum, to
+ * detect a corrupt length. Its last byte is never zero, to tell a torn write from later corruption. Numbers are
+ * big-endian.
  *
  *   segment  u32 magic │ u32 version │ u32 number │ u32 CRC32 of all before it
  *   record   u32 magic │ u32 body length │ u48 sequence │ u32 previous record's header CRC │ u32 CRC32 of body
  *            u32 CRC32 of all before it │ body │ u32 end mark
  *   body     u8 0 │ u16 key length │ u32 value length │ key │ value      put
  *            u8 1 │ u16 key length │ key                                 delete
- *            u8 2 │ u32 number      segments below this number are dropped, and every row that still lies there
- *            u8 3                   the segment ends here, another one follows
- *            u8 4                   the damage found before was seen, and what follows from it is written down
+ *            u8 2 │ u32 number      drops all segments below this number, with their remaining rows
+ *            u8 3                   ends this segment; another follows
+ *            u8 4                   acknowledges all damage before this record
  */
 import { strict as assert } from 'node:assert';
 import { crc32 } from 'node:zlib';
@@ -24,15 +24,15 @@ export type SegmentOperation =
   | { readonly type: 'seen' };
 
 export interface SegmentRecord extends Pick<RecordHeader, 'sequence' | 'previous' | 'headerCrc'> {
-  /** Values are views into the bytes. */
+  /** Values are views into the input. */
   readonly operations: readonly SegmentOperation[];
-  /** Where the record ends in the bytes. */
+  /** Offset of the record's end in the input. */
   readonly end: number;
 }
 
 export interface RecordHeader {
   readonly sequence: number;
-  /** Header CRC of the record before. */
+  /** The previous record's header CRC. */
   readonly previous: number;
   readonly bodyCrc: number;
   readonly headerCrc: number;
@@ -48,7 +48,7 @@ export function encodeSegmentHeader(number: number): Buffer {
   return bytes;
 }
 
-/** Undefined if it is not a whole header. */
+/** Returns undefined if the header is incomplete or corrupt. */
 export function decodeSegmentHeader(bytes: Buffer): { readonly version: number; readonly number: number } | undefined {
   if (bytes.length < SEGMENT_HEADER_BYTES || bytes.readUInt32BE(0) !== SEGMENT_MAGIC) return undefined;
   if (crc32(bytes.subarray(0, 12)) !== bytes.readUInt32BE(12)) return undefined;
@@ -77,7 +77,7 @@ export function encodeRecord(
   return { bytes, headerCrc };
 }
 
-/** Undefined if no sound header is there. The body may be broken or beyond the end of the bytes. */
+/** Returns undefined if there is no valid header at `start`. The body may still be corrupt or truncated. */
 export function readRecordHeader(bytes: Buffer, start: number): RecordHeader | undefined {
   const bodyStart = start + RECORD_HEADER_BYTES;
   if (bodyStart > bytes.length || bytes.readUInt32BE(start) !== RECORD_MAGIC) return undefined;
@@ -93,8 +93,8 @@ export function readRecordHeader(bytes: Buffer, start: number): RecordHeader | u
 }
 
 /**
- * The whole record at `start`, or undefined. A broken end mark does not matter: the checksums prove the record. One
- * that is cut off does: such a record was never acknowledged.
+ * Returns the valid record at `start`, or undefined. A corrupt end mark is ignored, since the checksums verify the
+ * record. A truncated one is not, since that record was never acknowledged.
  */
 export function readRecord(bytes: Buffer, start: number): SegmentRecord | undefined {
   const header = readRecordHeader(bytes, start);
@@ -113,7 +113,7 @@ export function readRecord(bytes: Buffer, start: number): SegmentRecord | undefi
   return { sequence, previous, headerCrc, operations, end: header.bodyEnd + END_MARK_BYTES };
 }
 
-/** In the body of a record. The value of a put is at its end. */
+/** Returns the operation's encoded size. A put's value comes last. */
 export function sizeOf(operation: SegmentOperation): number {
   switch (operation.type) {
     case 'put':
@@ -144,7 +144,7 @@ function writeOperation(bytes: Buffer, start: number, operation: SegmentOperatio
   return start + sizeOf(operation);
 }
 
-/** Of a body that has passed its checksum, so a code that is unknown is from a newer build. */
+/** The body has passed its checksum, so an unknown code must come from a newer build. */
 function readOperation(bytes: Buffer, start: number): SegmentOperation {
   switch (bytes[start]) {
     case CODES.put: {
@@ -169,7 +169,7 @@ export const SEGMENT_HEADER_BYTES = 16;
 export const SEGMENT_VERSION = 1;
 export const RECORD_HEADER_BYTES = 26;
 export const END_MARK_BYTES = 4;
-/** Starts every record; searched for behind a broken one. */
+/** Starts every record, so that the reader can find the next one after corruption. */
 export const RECORD_MAGIC = 0xc7a1107e;
 const SEGMENT_MAGIC = 0xca2111a0;
 const END_MARK = 0x5a3cc3a5;

@@ -1,11 +1,9 @@
 /**
- * The segments of a journal, read in their order when it is opened: the rows they hold, what is broken, where to go on
- * writing.
+ * Replays a journal's segments on opening, to rebuild the index, find damage and determine where to resume writing.
  *
- * Was what is no whole record ever acknowledged? A write is synced before it is acknowledged, and the next one starts only
- * after it: so only the very last record can be torn. It is, if the file ends within it or nothing but zeros came to the disk
- * from some sector on. All else is damage: a wrong checksum with all of its bytes there, a broken record before a whole one, a
- * gap in the sequence, a segment that is missing.
+ * Writes are synced one at a time before they are acknowledged, so only the very last record can be torn. It counts as
+ * torn if the file ends inside it, or has only zeros from a sector boundary on. Anything else is damage: a complete
+ * record with a wrong checksum, a corrupt record before a valid one, a gap in the sequence, or a missing segment.
  */
 import type { JournalDamage } from './journal.ts';
 import { SegmentIndex } from './segment-index.ts';
@@ -19,7 +17,7 @@ import {
   type SegmentRecord,
 } from './segment-record.ts';
 
-/** What was never acknowledged. */
+/** An incomplete last write, which was never acknowledged. */
 interface TornTail {
   readonly segment: number;
   readonly start: number;
@@ -31,31 +29,31 @@ export class SegmentReplay {
   readonly #label: (segment: number) => string;
   #losses: Loss[] = [];
   #torn: TornTail | null = null;
-  /** Of the last whole record; null before the first. */
+  /** The last valid record's sequence number; null before the first. */
   #sequence: number | null = null;
-  /** Of the last whole record; null where what follows cannot be checked against it. */
+  /** The last valid record's header CRC; null at the start and after damage. */
   #headerCrc: number | null = null;
   #lowest: number | null = null;
   #last = 0;
   #first = 1;
   #endedIn = 0;
 
-  /** `label` names a segment for people. */
+  /** `label` returns a segment's name for error messages. */
   constructor(label: (segment: number) => string) {
     this.#label = label;
   }
 
-  /** The lowest segment that is still wanted; those below may be removed. */
+  /** The lowest live segment; earlier ones may be deleted. */
   get first(): number {
     return this.#first;
   }
 
-  /** After `finish`. */
+  /** Valid after `finish`. */
   get torn(): TornTail | null {
     return this.#torn;
   }
 
-  /** For the next record. One is skipped where nobody knows how many there were. */
+  /** Skips a number if an unknown number of records was lost at the end. */
   get nextSequence(): number {
     return (this.#sequence ?? 0) + (this.isEndLost ? 2 : 1);
   }
@@ -65,12 +63,12 @@ export class SegmentReplay {
     return this.#headerCrc ?? 0;
   }
 
-  /** Nothing readable follows the last damage: the end of this journal cannot be built on. */
+  /** True if no valid record follows the last damage, so the last segment must not be appended to. */
   get isEndLost(): boolean {
     return this.#losses.some(({ to }) => to === null);
   }
 
-  /** The segment before the last one says that another one follows it. */
+  /** True if the second-to-last segment announces its successor. */
   get isFollowed(): boolean {
     return this.#endedIn === this.#last - 1;
   }
@@ -79,7 +77,7 @@ export class SegmentReplay {
     return this.#losses.map(({ from, to, where }) => ({ from, to, where }));
   }
 
-  /** Segments come in ascending order of their numbers, each once. */
+  /** Call once per segment, in ascending order. */
   take(number: number, bytes: Buffer): void {
     if (this.#lowest === null) this.#lowest = number;
     else if (number > this.#last + 1) this.#lose(this.#last + 1, `${this.#label(this.#last + 1)} is missing`);
@@ -96,7 +94,7 @@ export class SegmentReplay {
     }
   }
 
-  /** After the last segment. */
+  /** Call after the last segment. */
   finish(): void {
     if (this.#lowest !== null && this.#lowest > this.#first) {
       const where = `${this.#label(this.#first)} is missing`;
@@ -136,7 +134,7 @@ export class SegmentReplay {
     }
   }
 
-  /** Until a whole record follows, the end of the loss is open. */
+  /** Records a loss, whose extent stays unknown until a valid record follows. */
   #lose(segment: number, where: string): void {
     this.#headerCrc = null;
     this.#losses.push({ segment, from: (this.#sequence ?? 0) + 1, to: null, where });
@@ -147,18 +145,18 @@ interface Loss extends JournalDamage {
   readonly segment: number;
 }
 
-/** One whole record, or bytes that are none. */
+/** A valid record, or a range of invalid bytes. */
 type SegmentPart =
   | { readonly type: 'record'; readonly start: number; readonly record: SegmentRecord }
   | {
       readonly type: 'broken';
       readonly start: number;
       readonly end: number;
-      /** It may be a torn write, provided that no record follows in any segment. */
+      /** Whether this looks like a torn write. It is one only if no record follows in any segment. */
       readonly isTorn: boolean;
     };
 
-/** The parts of a segment file in their order. Records with a sequence below `sequence` are not looked for. */
+/** Yields a segment's parts in order. After invalid bytes, it skips records numbered below `sequence`. */
 export function* readSegment(bytes: Buffer, sequence: number): Generator<SegmentPart> {
   let next = sequence;
   for (let start = SEGMENT_HEADER_BYTES; start < bytes.length; ) {
@@ -176,7 +174,7 @@ export function* readSegment(bytes: Buffer, sequence: number): Generator<Segment
   }
 }
 
-/** The next whole record behind broken bytes. Its number must be a later one: values may hold anything. */
+/** Finds the next valid record. It must have a later sequence number, since a value can look like a record. */
 function findRecord(bytes: Buffer, from: number, sequence: number): number | undefined {
   for (let at = bytes.indexOf(MAGIC, from); at >= 0; at = bytes.indexOf(MAGIC, at + 1)) {
     const record = readRecord(bytes, at);
@@ -192,7 +190,7 @@ function isTorn(bytes: Buffer, start: number): boolean {
   let zerosFrom = bytes.length;
   while (zerosFrom > start && bytes[zerosFrom - 1] === 0) zerosFrom -= 1;
   if (zerosFrom === start) return true;
-  // A disk writes whole sectors: zeros that begin within one were written so.
+  // A disk writes whole sectors, so zeros that start inside a sector were really written.
   const sector = Math.ceil(zerosFrom / SECTOR_BYTES) * SECTOR_BYTES;
   return sector < (header === undefined ? start + RECORD_HEADER_BYTES : header.bodyEnd + END_MARK_BYTES);
 }

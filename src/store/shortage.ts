@@ -1,29 +1,29 @@
-/** When the disk of a node has so little room left that it must be spared. */
+/** Decides whether a node is low on disk space. */
 
-/** What still fits on a disk. */
+/** A disk's free space. */
 export interface Room {
   readonly freeBytes: number;
-  /** Of the whole disk, where that is known. */
+  /** The disk's total size, if known. */
   readonly sizeBytes?: number;
-  /** Inodes; absent where a file system does not count them. */
+  /** Free inodes; absent if the file system does not count them. */
   readonly freeFiles?: number;
 }
 
-/** Of a disk that is nearly full; one with room enough has none. */
+/** The state of a nearly full disk. */
 export interface Shortage extends Room {
-  /** Where the disk runs out of files first, what those that are free count for: `FILE_BYTES` each. */
+  /** If inodes run out first, their equivalent at `FILE_BYTES` each. */
   readonly freeBytes: number;
-  /** Below half of the bound: what comes of new work could not be stored any more. */
+  /** Below half the threshold, where the results of new work might not fit. */
   readonly isScarce: boolean;
 }
 
-/** The log and LevelDB take and give back room by the segment: what was too little ends only a quarter above its bound. */
+/** A shortage ends only 25% above its threshold, because the log and LevelDB use and free space in large steps. */
 const END_SHARE = 1.25;
 
-/** A disk without a free inode is as full as one without a free byte: 1,024 files are as little as 100 MiB. */
+/** Converts free inodes to bytes: 1,024 inodes count as 100 MiB. */
 const FILE_BYTES = 100 * 1024;
 
-/** `minFreeBytes` 0: nothing is too little. `last`: what was found before. */
+/** Returns null if there is enough space. `last` is the previous result; a `minFreeBytes` of 0 disables the check. */
 export function shortageOf(room: Room, minFreeBytes: number, last: Shortage | null): Shortage | null {
   const { freeFiles = Number.POSITIVE_INFINITY } = room;
   const freeBytes = Math.min(room.freeBytes, freeFiles * FILE_BYTES);
@@ -36,7 +36,7 @@ function isBelow(freeBytes: number, boundBytes: number, wasBelow: boolean): bool
   return freeBytes < (wasBelow ? END_SHARE : 1) * boundBytes;
 }
 
-/** For people: bytes, or the files where they run out first. */
+/** Formats free space in MiB, or in inodes if those run out first. */
 export function roomText({ freeBytes, freeFiles }: Room): string {
   return freeFiles === undefined ? `${Math.floor(freeBytes / 2 ** 20)} MiB` : `${freeFiles} files (inodes)`;
 }

@@ -1,13 +1,13 @@
 import type { ScanRange } from './storage.ts';
 
 /**
- * A sorted map from key to value, bytes as a rule, with cheap copies: rows lie in chunks of at most 128, and a copy shares all chunks
- * until one side writes to one. So a snapshot costs one array of chunk pointers, and a write at most one chunk.
+ * A sorted, copy-on-write map. Rows are stored in chunks of at most 128, which copies share until one side writes. A
+ * copy costs one array of chunk pointers, and a write copies at most one chunk.
  */
 export class SortedRows<Value = Uint8Array> {
   #chunks: Chunk<Value>[] = [];
   #size = 0;
-  /** Chunks that carry this token belong to this map alone and may be changed in place. */
+  /** Chunks with this token belong only to this map and may be changed in place. */
   #owner: object = {};
 
   get size(): number {
@@ -18,7 +18,7 @@ export class SortedRows<Value = Uint8Array> {
     const copied = new SortedRows<Value>();
     copied.#chunks = this.#chunks.slice();
     copied.#size = this.#size;
-    // From here on neither side owns what both see.
+    // The chunks are now shared, so neither map owns them.
     this.#owner = {};
     return copied;
   }
@@ -102,7 +102,7 @@ export class SortedRows<Value = Uint8Array> {
     return rows;
   }
 
-  /** The last chunk whose first key is not above `key`, or the first one. */
+  /** Returns the position of the last chunk whose first key is at most `key`, or 0. */
   #chunkFor(key: string): number {
     let low = 0;
     let high = this.#chunks.length - 1;
@@ -127,7 +127,7 @@ export class SortedRows<Value = Uint8Array> {
   }
 
   #split(position: number, chunk: Chunk<Value>): void {
-    // Keys mostly grow at the end (log indexes, times), so a full last chunk stays full and a new one begins.
+    // Keys are mostly appended (log indexes, times), so leave the last chunk full and start a new one.
     const isAppend = position === this.#chunks.length - 1;
     const half = isAppend ? CHUNK_ROWS_MAX : CHUNK_ROWS_MAX >> 1;
     this.#chunks.splice(position + 1, 0, {
@@ -151,7 +151,7 @@ interface Chunk<Value> {
   readonly values: Value[];
 }
 
-/** Index of the first key that is not below `key`. */
+/** Returns the index of the first key that is at least `key`. */
 function lowerBound(keys: readonly string[], key: string): number {
   let low = 0;
   let high = keys.length;

@@ -1,8 +1,8 @@
 /**
- * The storage port: an ordered map from ASCII keys to bytes, with atomic, always synced batches.
+ * The storage interface: an ordered map from ASCII keys to bytes, with atomic, synced batches.
  *
- * Twins: `level-storage.ts` (LevelDB) and `memory-storage.ts` (with crashes and lost unsynced writes, for the
- * simulator). Both pass `test/suites/storage.ts`.
+ * Implemented by `level-storage.ts` (LevelDB) and, for the simulator, `memory-storage.ts` (crashes and lost unsynced
+ * writes). Both pass `test/suites/storage.ts`.
  */
 import { strict as assert } from 'node:assert';
 
@@ -28,43 +28,40 @@ export interface Row {
 export interface ScanRange {
   readonly from: string;
   readonly to: string;
-  /** At most this many rows; a caller that wants more asks again from the last key. */
+  /** The maximum number of rows. To get more, scan again from the last key. */
   readonly limit: number;
-  /** From the end of the range backwards. Default false. */
+  /** Scan in descending order. Default false. */
   readonly reverse?: boolean;
 }
 
-/** A frozen view of the moment it was taken. Must be closed. */
+/** A point-in-time view, which must be closed. */
 export interface StorageSnapshot {
   scan(range: ScanRange, done: (error: Error | null, rows: readonly Row[]) => void): void;
   close(): void;
 }
 
 export interface Storage {
-  /** Microseconds; sees every batch whose `done` was called. Throws if the storage failed or is closed. */
+  /** Takes microseconds, and sees every completed write. Throws if the storage has failed or is closed. */
   get(key: string): Uint8Array | undefined;
-  /** Calls `done` once, later, never from within `scan`. */
+  /** Calls `done` once, asynchronously. */
   scan(range: ScanRange, done: (error: Error | null, rows: readonly Row[]) => void): void;
   /**
-   * Writes all or nothing, fsynced before `done(null)`. Batches become durable in the order given. After the first
-   * error every later write fails too: LevelDB loses acknowledged writes after a failed one.
-   * The values belong to the storage from here on: nobody may change their bytes, nor those that reads return.
+   * Writes atomically, and syncs before `done(null)`. Batches become durable in order. After one error all later writes
+   * fail, because LevelDB can lose acknowledged writes after a failed one. Never modify a value that was passed to
+   * `write` or returned by a read.
    */
   write(batch: readonly Write[], done: (error: Error | null) => void): void;
   snapshot(): StorageSnapshot;
-  /** Batches given before are finished first; what is asked for later fails with `stopped`. */
+  /** Finishes pending writes first. Later calls fail with `stopped`. */
   close(): Promise<void>;
 }
 
-/** The first key after all keys that start with `prefix` (ASCII keys). */
+/** Returns the exclusive upper bound of the ASCII keys that start with `prefix`. */
 export function endOfPrefix(prefix: string): string {
   return `${prefix}\x7f`;
 }
 
-/**
- * Keys are our own, so a bad one is our bug: beyond ASCII, JavaScript's order of strings and LevelDB's order of bytes
- * differ, and `endOfPrefix` misses rows.
- */
+/** A non-ASCII key is a bug: JavaScript and LevelDB would sort it differently, and `endOfPrefix` would miss it. */
 export function assertBatch(batch: readonly Write[]): void {
   for (const { key } of batch) assert(PRINTABLE_ASCII.test(key), `a storage key must be printable ASCII: ${key}`);
 }

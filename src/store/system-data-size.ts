@@ -2,17 +2,17 @@ import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Metrics } from '../base/telemetry.ts';
 
-/** The large parts of a data directory, by the names of their folders. */
+/** The large parts of a data directory, and their folder names. */
 const PARTS: readonly (readonly [part: string, folder: RegExp])[] = [
   ['log', /^log\.journal$/],
   ['state', /^state(-.*)?$/],
   ['output', /^output$/],
   ['results', /^node$/],
 ];
-/** A large state has thousands of files. */
+/** The minimum time between measurements, since a large state has thousands of files. */
 const PAUSE_MS = 60_000;
 
-/** How much room the parts of a data directory take. Each look shows what an earlier one has asked for, as `DiskRoom` does. */
+/** Measures the size of each part of a data directory in the background, and publishes it as a metric. */
 export class DataSize {
   readonly #directory: string;
   readonly #metrics: Pick<Metrics, 'gauge'>;
@@ -26,7 +26,7 @@ export class DataSize {
   look(): void {
     if (performance.now() - this.#askedMs < PAUSE_MS) return;
     this.#askedMs = performance.now();
-    // A directory that cannot be read ends the node where it is written to; here the last number stays.
+    // Keep the last measurement. A failing disk stops the node on its next write.
     this.measure().catch(() => {});
   }
 
@@ -43,7 +43,7 @@ export class DataSize {
 
 async function sizeOf(folder: string): Promise<number> {
   let bytes = 0;
-  // LevelDB and the log remove files while they are counted.
+  // LevelDB and the log may delete files during the scan.
   for (const file of await readdir(folder)) bytes += (await stat(join(folder, file)).catch(() => null))?.size ?? 0;
   return bytes;
 }

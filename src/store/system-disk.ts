@@ -15,13 +15,13 @@ import { SystemRoom } from './system-room.ts';
 import { syncDirectory } from './system-sync.ts';
 
 export interface SystemDiskOptions {
-  /** `take` (default), or `shared` in a second thread of a process that has taken the lock already. */
+  /** `take` (default), or `shared` for a second thread of a process that already holds the lock. */
   readonly lock?: 'take' | 'shared';
 }
 
 /**
- * Opens a data directory, making it if it is missing, and takes its lock. Throws `directory-unusable`, or `storage-failed`
- * where the disk is full, say.
+ * Opens or creates a data directory and locks it. Throws `directory-unusable`, or `storage-failed` for a transient
+ * error such as a full disk.
  */
 export async function openSystemDisk(directory: string, { lock = 'take' }: SystemDiskOptions = {}): Promise<Disk> {
   const path = resolve(directory);
@@ -44,8 +44,8 @@ export async function openSystemDisk(directory: string, { lock = 'take' }: Syste
 }
 
 /**
- * Makes a directory and the missing ones above it; gives the topmost that it made. Not `mkdir` with `recursive`: that
- * one tries for ever where a file system says ENOENT to every new name, as /proc does.
+ * Creates a directory and any missing parents, and returns the topmost one created. Avoids recursive `mkdir`, which
+ * loops forever on a file system such as /proc that answers ENOENT for every new name.
  */
 async function makeDirectory(path: string): Promise<string | undefined> {
   try {
@@ -65,9 +65,9 @@ class SystemDisk implements Disk {
   readonly label: string;
   readonly #lock: SystemLock | undefined;
   readonly #room: SystemRoom;
-  /** What `close` closes; closing a storage twice does nothing. */
+  /** Closed by `close`; closing a store twice is harmless. */
   readonly #opened: Pick<Storage, 'close'>[] = [];
-  /** File replacements follow one another, so two of one name end in the order of their calls. */
+  /** Serialises file replacements, so that the last call wins. */
   #replacing: Promise<void> = Promise.resolve();
   #isClosed = false;
 
@@ -79,11 +79,12 @@ class SystemDisk implements Disk {
 
   async openStorage(name: string, memoryBytes?: number): Promise<Storage> {
     const path = this.#path(name);
-    // Made by LevelDB, everybody could read there what jobs say and print. Where it cannot be made LevelDB tells why.
+    // LevelDB would create the directory world-readable, exposing job definitions and output. If this fails, LevelDB
+    // reports why.
     await makeDirectory(path).catch(() => {});
     const storage = await openLevelStorage(path, memoryBytes);
     this.#opened.push(storage);
-    // Its directory may be new: without this its name could be lost with power, and all its synced batches with it.
+    // The store's directory may be new. Without this sync, a power loss could remove it with all its synced batches.
     await syncDirectory(this.label);
     return storage;
   }
@@ -138,7 +139,7 @@ class SystemDisk implements Disk {
   async replaceFile(name: string, content: Uint8Array): Promise<void> {
     const path = this.#path(name);
     const replaced = this.#replacing.then(() => this.#replace(path, content));
-    // The caller sees the failure; the next replacement only has to wait for its end.
+    // The caller sees any failure; the next replacement only waits.
     this.#replacing = replaced.catch(() => {});
     await replaced;
   }
@@ -183,22 +184,22 @@ class SystemDisk implements Disk {
 
 const JOURNAL_SUFFIX = '.journal';
 
-/** Any file of LevelDB: a crash may leave a part of a storage that was being removed, and that part is to go as well. */
+/** Matches any LevelDB file, so that a store left half-deleted by a crash is still listed and removed. */
 const LEVEL_FILE = /^(CURRENT|LOCK|LOG|MANIFEST-\d+|\d+\.(ldb|log))$/;
 
 async function holdsLevel(path: string): Promise<boolean> {
   try {
     return (await readdir(path)).some((name) => LEVEL_FILE.test(name));
   } catch {
-    // Somebody else's, such as the lost+found of a file system.
+    // Not our directory, for example lost+found.
     return false;
   }
 }
 
 /**
- * Each start gives the one life file of a data directory a new name. A backup that is unpacked over a directory brings a
- * life file of its own, so two of them show that files of different times lie side by side: log, state and vote would not
- * fit together. Throws `directory-unusable` then, and leaves everything as it is.
+ * Renames the directory's `life-…` marker file on every start. A backup unpacked over an existing directory adds a
+ * second marker, which shows that the log, state and vote may be from different times. In that case, throws
+ * `directory-unusable` and changes nothing.
  */
 async function beginLife(directory: string): Promise<void> {
   const [last, other] = (await readdir(directory)).filter((name) => LIFE_FILE.test(name));

@@ -8,11 +8,11 @@ interface WaitingBatch {
 }
 
 /**
- * What every storage on a disk does with its batches. One synced write is in flight at a time; batches that come meanwhile
- * wait, and share the next one. The first error ends it: what a disk says after a failed write is not to be trusted.
+ * Group commit for on-disk stores. One synced write is in flight at a time, and batches that arrive meanwhile share the
+ * next. The first error is final, because a disk cannot be trusted after a failed write.
  */
 export abstract class GroupCommit {
-  /** Where it is, for messages to people. */
+  /** The location, for error messages. */
   protected readonly label: string;
   #waiting: WaitingBatch[] = [];
   #waitingBytes = 0;
@@ -25,10 +25,10 @@ export abstract class GroupCommit {
     this.label = label;
   }
 
-  /** All or nothing of these, durable once it resolves. */
+  /** Writes atomically, and resolves once the writes are durable. */
   protected abstract commit(writes: readonly Write[]): Promise<void>;
 
-  /** Nothing is written any more. */
+  /** Called once, after the last write. */
   protected abstract release(): Promise<void>;
 
   write(batch: readonly Write[], done: (error: Error | null) => void): void {
@@ -43,7 +43,7 @@ export abstract class GroupCommit {
     return this.#closing;
   }
 
-  /** Why nothing can be asked for any more. */
+  /** Returns the error for new operations if the store has failed or is closed. */
   protected refusal(): CodedError | undefined {
     return this.#failure ?? (this.#closing === undefined ? undefined : this.closedError());
   }
@@ -52,7 +52,7 @@ export abstract class GroupCommit {
     return new CodedError('stopped', `${what} ${this.label} is closed`);
   }
 
-  /** Gives the first error, whichever this one is. */
+  /** Records a failure and returns the first one recorded. */
   protected fail(action: 'read' | 'write', cause: unknown): CodedError {
     const message = `cannot ${action} ${this.label}: ${messageOf(cause)}`;
     this.#failure ??= new CodedError('storage-failed', message, { cause });
@@ -64,7 +64,7 @@ export abstract class GroupCommit {
     await this.release();
   }
 
-  /** A `done` that throws is our bug and ends the process as an unhandled rejection. */
+  /** A `done` that throws is a bug, and ends the process with an unhandled rejection. */
   async #writeWaiting(): Promise<void> {
     this.#isWriting = true;
     while (this.#waiting.length > 0) {
@@ -86,7 +86,7 @@ export abstract class GroupCommit {
     }
   }
 
-  /** Gives why not: a queue this long means that the disk cannot keep up. What waits already stands. */
+  /** Queues the batch, or returns an error if the disk cannot keep up. Queued batches are unaffected. */
   #push(batch: readonly Write[], done: (error: Error | null) => void): CodedError | undefined {
     const bytes = sizeOf(batch);
     if (this.#waiting.length > 0 && this.#waitingBytes + bytes > WAITING_BYTES_MAX) {
@@ -97,7 +97,7 @@ export abstract class GroupCommit {
     return undefined;
   }
 
-  /** The oldest batches that fit into one group; always at least one, however large. */
+  /** Takes the oldest batches that fit in one group, but at least one. */
   #takeGroup(): readonly WaitingBatch[] {
     let count = 0;
     let groupBytes = 0;
@@ -114,7 +114,7 @@ export abstract class GroupCommit {
 
 const GROUP_BYTES_MAX = 4 * 1024 * 1024;
 const WAITING_BYTES_MAX = 256 * 1024 * 1024;
-/** What a write costs beside key and value, so that many small ones count as well. */
+/** A fixed cost per write, so that many small writes also reach the limits. */
 const WRITE_OVERHEAD_BYTES = 64;
 
 function sizeOf(batch: readonly Write[]): number {

@@ -1,8 +1,7 @@
 /**
- * A journal in segment files: every write is one record, appended to the newest segment and synced. Where each row lies is
- * in memory. A segment is dropped when it is the oldest and no row lives in it; the rows that are left in it are written
- * again once more than half of all bytes are dead. So the files hold at most twice what lives, two segments, and what one
- * batch takes.
+ * A journal stored in segment files, with an in-memory index. Each write appends one synced record to the newest
+ * segment. The oldest segment is deleted once it has no live rows, or its live rows are rewritten once more than half
+ * of all bytes are dead. Disk use is therefore at most twice the live data, plus two segments and one batch.
  */
 import { mkdir, readFile, unlink } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
@@ -23,11 +22,11 @@ import { SystemSegment, segmentNumbers, segmentPath } from './system-segment.ts'
 import { syncDirectory } from './system-sync.ts';
 
 export interface SystemJournalOptions {
-  /** A segment that has reached this size is followed by another. Default 16 MiB. */
+  /** The size at which a new segment is started. Default 16 MiB. */
   readonly segmentBytes?: number;
 }
 
-/** Opens the journal in `directory`, making it if it is missing. In one process at most once at a time. */
+/** Opens or creates the journal in `directory`, which must not be open already. */
 export async function openSystemJournal(directory: string, options: SystemJournalOptions = {}): Promise<Journal> {
   const path = resolve(directory);
   if (OPEN.has(path)) throw new CodedError('directory-unusable', `${path} is open already`);
@@ -45,14 +44,15 @@ export async function openSystemJournal(directory: string, options: SystemJourna
   }
 }
 
-/** Gives the size of each segment, without what was never acknowledged. */
+/** Replays all segments and returns their sizes, excluding a torn tail. */
 async function readSegments(directory: string, replay: SegmentReplay): Promise<Map<number, number>> {
   const sizes = new Map<number, number>();
   for (const number of await segmentNumbers(directory)) {
     const path = segmentPath(directory, number);
     const bytes = await readFile(path);
     const header = decodeSegmentHeader(bytes);
-    // A broken header does no harm: records prove themselves. One that says something else does.
+    // A corrupt header is harmless, since records have their own checksums. A valid header that does not match is an
+    // error.
     if (header !== undefined && header.version !== SEGMENT_VERSION) {
       throw new CodedError('newer-directory', `${path} was written by a newer build; use that one`);
     }
@@ -67,7 +67,7 @@ async function readSegments(directory: string, replay: SegmentReplay): Promise<M
   return sizes;
 }
 
-/** Removes what is not wanted any more, and leaves a last segment that can be written to. Damage stays where it is. */
+/** Deletes obsolete segments and ensures that the last one is writable. Damaged data is left in place. */
 async function openSegments(
   directory: string,
   replay: SegmentReplay,
@@ -75,12 +75,12 @@ async function openSegments(
 ): Promise<SystemSegment[]> {
   const sizeOf = (number: number): number => sizes.get(number) ?? 0;
   const numbers = [...sizes.keys()].filter((number) => number >= replay.first);
-  // A crash came between its making and the word in the one before that it follows: it could go missing unnoticed.
+  // Created just before a crash and never announced by its predecessor, so its loss would go undetected.
   const isUnannounced = numbers.length > 1 && sizeOf(numbers.at(-1) ?? 0) <= SEGMENT_HEADER_BYTES && !replay.isFollowed;
   if (isUnannounced) numbers.pop();
   for (const number of sizes.keys()) if (!numbers.includes(number)) await unlink(segmentPath(directory, number));
   const last = numbers.at(-1) ?? 0;
-  // Its making was cut short, so nothing was ever written to it.
+  // Its creation was interrupted, so it has no records.
   const isUnmade = last > 0 && sizeOf(last) < SEGMENT_HEADER_BYTES && !replay.isEndLost;
   if (isUnmade) numbers.pop();
   const segments: SystemSegment[] = [];
@@ -97,7 +97,7 @@ class SystemJournal extends GroupCommit implements Journal {
   damage: readonly JournalDamage[];
   readonly #segmentBytes: number;
   readonly #index: SegmentIndex;
-  /** Ascending; the last one is written to. */
+  /** In ascending order; writes go to the last. */
   readonly #segments: SystemSegment[];
   #sequence: number;
   #headerCrc: number;
@@ -143,13 +143,13 @@ class SystemJournal extends GroupCommit implements Journal {
       );
   }
 
-  /** One record for all: a crash keeps the whole group or nothing of it. */
+  /** Writes one record, so that a crash keeps all of the group or none of it. */
   protected override async commit(writes: readonly Write[]): Promise<void> {
     const target = this.#segments[this.#segments.length - 1] as SystemSegment;
     const operations: SegmentOperation[] = [...writes];
     if (this.damage.length > 0) operations.push({ type: 'seen' });
     const dropped = this.#isOldestDue() ? await this.#dropOldest(operations) : null;
-    // The next segment is there before this one says so: one that is missing later was lost.
+    // Create the next segment before announcing it, so that an announced segment that is missing must have been lost.
     const next = target.size >= this.#segmentBytes ? await this.#makeSegment(target.number + 1) : null;
     if (next !== null) operations.push({ type: 'end' });
     const { bytes, headerCrc } = encodeRecord(this.#sequence, this.#headerCrc, operations);
@@ -177,7 +177,7 @@ class SystemJournal extends GroupCommit implements Journal {
     return segment;
   }
 
-  /** Only ever the oldest: a later one may hold deletes of rows that lie in earlier ones. */
+  /** Only the oldest segment may be dropped, since a later one may hold deletes for rows in earlier ones. */
   #isOldestDue(): boolean {
     const [oldest, second] = this.#segments;
     if (oldest === undefined || second === undefined) return false;
@@ -185,7 +185,7 @@ class SystemJournal extends GroupCommit implements Journal {
     return this.#index.isEmpty(oldest.number) || bytes > 2 * this.#index.liveBytes + 2 * this.#segmentBytes;
   }
 
-  /** Adds what makes the oldest segment superfluous. */
+  /** Adds operations that rewrite the oldest segment's live rows and drop it. */
   async #dropOldest(operations: SegmentOperation[]): Promise<SystemSegment> {
     const oldest = this.#segments[0] as SystemSegment;
     const changed = new Set(operations.map((operation) => ('key' in operation ? operation.key : '')));

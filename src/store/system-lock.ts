@@ -5,15 +5,15 @@ import { sha256Hex } from '../base/hash.ts';
 import { codeOf } from './open-error.ts';
 
 /**
- * A lock file that names its process. A process that is gone (also by `kill -9` or a reboot) leaves a stale file, which
- * the next one takes over. It is there for a clear message with a pid: where the judgement fails, as between two
- * containers that share a directory, LevelDB's own lock on each storage, held by the kernel, still refuses.
+ * A PID lock file. A stale one, left by `kill -9` or a reboot, is taken over. Its purpose is a clear error message:
+ * where the liveness check fails, as between containers that share a directory, LevelDB's kernel lock still protects
+ * each store.
  */
 export interface SystemLock {
   release(): Promise<void>;
 }
 
-/** Throws `directory-unusable` where a live process holds it; file system errors pass through. */
+/** Throws `directory-unusable` if a live process holds the lock. File system errors are passed on. */
 export async function takeLock(path: string, directory: string): Promise<SystemLock> {
   const { isEnded: _, ...own } = await describe(process.pid);
   const text = `${JSON.stringify(own)}\n`;
@@ -30,20 +30,20 @@ export async function takeLock(path: string, directory: string): Promise<SystemL
 }
 
 const ATTEMPTS_MAX = 10;
-/** Numbers the drafts of this thread, as several locks may be taken at once. */
+/** Keeps temporary file names unique when this thread takes several locks at once. */
 let drafts = 0;
 
 interface Holder {
   readonly pid: number;
-  /** When the process started, in the kernel's ticks, and which boot of the machine: pids are used again. */
+  /** The process's start time in kernel ticks. With the boot ID, it detects PID reuse. */
   readonly startedTicks: string;
   readonly machineBoot: string;
 }
 
 /**
- * Gives `path` the content of `draft`, or returns the live process that has it. A stale file is replaced only by who
- * has the claim to it, a lock of its own that is named after the stale content: so of many that find the same stale
- * file one replaces it, and one that comes late with an old judgement finds that the content has changed.
+ * Links `draft` to `path`, or returns the live process that holds the lock. Replacing a stale lock requires a second
+ * lock (the claim), named after the stale content. So only one of several contenders replaces it, and a latecomer sees
+ * that the content has changed.
  */
 async function acquire(path: string, draft: string, own: Holder): Promise<Holder | undefined> {
   for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt += 1) {
@@ -56,7 +56,7 @@ async function acquire(path: string, draft: string, own: Holder): Promise<Holder
     const claimer = await acquire(claim, draft, own);
     if (claimer !== undefined) return claimer;
     if ((await read(path)) === held) {
-      // Replaces the stale lock and gives up the claim in one step.
+      // Atomically replaces the stale lock and releases the claim.
       await rename(claim, path);
       return undefined;
     }
@@ -67,18 +67,18 @@ async function acquire(path: string, draft: string, own: Holder): Promise<Holder
 
 async function describe(pid: number): Promise<Holder & { readonly isEnded: boolean }> {
   const [stat, machineBoot] = await Promise.all([read(`/proc/${pid}/stat`), read('/proc/sys/kernel/random/boot_id')]);
-  // The command in field 2 may hold spaces and parentheses; field 22 is counted from behind it.
+  // Field 2, the command, may contain spaces and parentheses, so count to field 22 from its end.
   const fields = stat?.slice(stat.lastIndexOf(')') + 2).split(' ') ?? [];
   return {
     pid,
     startedTicks: fields[19] ?? '',
     machineBoot: machineBoot?.trim() ?? '',
-    // Killed, and only not yet noticed by its parent: its files are closed.
+    // A zombie has already closed its files.
     isEnded: fields[0] === 'Z' || fields[0] === 'X',
   };
 }
 
-/** Where the system tells no start times (only Linux does), the pid alone decides, on the safe side. */
+/** Only Linux provides start times. Elsewhere, any process with the PID counts as the holder. */
 async function isAlive(holder: Holder, own: Holder): Promise<boolean> {
   if (holder.machineBoot !== own.machineBoot) return false;
   try {
@@ -115,7 +115,7 @@ async function read(path: string): Promise<string | undefined> {
   }
 }
 
-/** A lock file is written before it gets its name, so one that does not parse is not from us: stale. */
+/** A lock file is complete before it is linked, so one that does not parse is not ours and counts as stale. */
 function parse(text: string): Holder | undefined {
   try {
     const value: unknown = JSON.parse(text);

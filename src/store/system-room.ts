@@ -3,7 +3,7 @@ import { statfs } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import type { Room } from './shortage.ts';
 
-/** How much still fits on the disk of a directory, for those without special rights. */
+/** Measures the space available to unprivileged users on a directory's file system. */
 export class SystemRoom {
   readonly #directory: string;
   #unitBytes: Promise<number | undefined> | undefined;
@@ -17,15 +17,14 @@ export class SystemRoom {
     this.#unitBytes ??= readUnitBytes(this.#directory);
     const unitBytes = (await this.#unitBytes) ?? bsize;
     const room = { freeBytes: bavail * unitBytes, sizeBytes: blocks * unitBytes };
-    // A file system that makes inodes as it needs them says that it has none at all.
+    // A file system that allocates inodes on demand reports a total of 0.
     return files === 0 ? room : { ...room, freeFiles: ffree };
   }
 }
 
 /**
- * The kernel counts free blocks in units of `f_frsize`, which Node does not tell. It tells `f_bsize`, the best size for a
- * read: mostly the same, but 1 MiB instead of 4 KiB on folders that Docker shares with a desktop. Undefined where `stat` of
- * coreutils or busybox is missing.
+ * Returns `f_frsize`, the unit of block counts, or undefined if there is no coreutils or busybox `stat`. Node exposes
+ * only `f_bsize`, which is usually the same, but is 1 MiB instead of 4 KiB on Docker Desktop's shared folders.
  */
 async function readUnitBytes(directory: string): Promise<number | undefined> {
   try {

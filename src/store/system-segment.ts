@@ -5,7 +5,7 @@ import { crc32 } from 'node:zlib';
 import type { RowPlace } from './segment-index.ts';
 import { encodeSegmentHeader } from './segment-record.ts';
 
-/** Numbers of the segments in a directory, ascending. */
+/** Returns the segment numbers in a directory, sorted. */
 export async function segmentNumbers(directory: string): Promise<number[]> {
   const names = await readdir(directory);
   return names
@@ -18,7 +18,7 @@ export function segmentPath(directory: string, number: number): string {
   return join(directory, `${number.toString().padStart(10, '0')}.segment`);
 }
 
-/** One file of a journal. */
+/** One segment file of a journal. */
 export class SystemSegment {
   readonly number: number;
   readonly #path: string;
@@ -32,7 +32,7 @@ export class SystemSegment {
     this.#size = size;
   }
 
-  /** Makes the file, or one that a crash left without a whole header anew. The directory is still to be synced. */
+  /** Creates the file, or overwrites one that a crash left incomplete. The caller must sync the directory. */
   static async create(directory: string, number: number): Promise<SystemSegment> {
     const path = segmentPath(directory, number);
     const file = await open(path, WRITE_FLAGS | constants.O_CREAT | constants.O_TRUNC, 0o600);
@@ -41,7 +41,7 @@ export class SystemSegment {
     return segment;
   }
 
-  /** What lies from `size` on was never acknowledged, and is cut. */
+  /** Truncates the file to `size`; anything beyond was never acknowledged. */
   static async open(directory: string, number: number, size: number): Promise<SystemSegment> {
     const path = segmentPath(directory, number);
     const file = await open(path, WRITE_FLAGS);
@@ -56,9 +56,9 @@ export class SystemSegment {
     return this.#size;
   }
 
-  /** Durable once it resolves: each write syncs (O_DSYNC), which takes one turn of the thread pool instead of two. */
+  /** Resolves once the bytes are durable. O_DSYNC needs one thread pool task, where write and sync would need two. */
   append(bytes: Buffer): Promise<void> {
-    // Not by the file handle, which takes half as much processor time again.
+    // `FileHandle.write` would use 50% more CPU.
     return new Promise((resolve, reject) => {
       write(this.#file.fd, bytes, 0, bytes.length, this.#size, (error, bytesWritten) => {
         if (error !== null) return reject(error);
@@ -87,7 +87,7 @@ export class SystemSegment {
     await this.close();
   }
 
-  /** Waits for reads that are under way. */
+  /** Waits for pending reads. */
   close(): Promise<void> {
     return this.#file.close();
   }

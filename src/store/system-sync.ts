@@ -1,7 +1,7 @@
 import { open } from 'node:fs/promises';
 import { CodedError, messageOf } from '../base/errors.ts';
 
-/** A new or removed name is durable only once its directory is. Throws `storage-failed`. */
+/** Syncs a directory, which makes file creations and deletions in it durable. Throws `storage-failed`. */
 export async function syncDirectory(path: string): Promise<void> {
   try {
     const directory = await open(path, 'r');

@@ -1,12 +1,12 @@
 import { SortedRows } from './sorted-rows.ts';
 import type { Row, ScanRange, Storage, StorageSnapshot, Write } from './storage.ts';
 
-/** Rows that nobody needs once the process has ended. */
+/** In-memory storage, for rows that need not outlive the process. */
 export class VolatileStorage implements Storage {
   readonly #rows = new SortedRows();
   readonly #later: (run: () => void) => void;
 
-  /** `later` calls back. */
+  /** `later` schedules the callbacks. */
   constructor(later: (run: () => void) => void = queueMicrotask) {
     this.#later = later;
   }
