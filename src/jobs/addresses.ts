@@ -1,6 +1,6 @@
-/** Receivers of messages as people list them: names, and mail addresses with or without the name of their owner. */
+/** Parses recipient lists: channel names, and email addresses with or without a display name. */
 
-/** `ops; Ann <ann@example.org>, "Doe, Jane" <jane@example.org>` names `ops`, `ann@example.org` and `jane@example.org`. */
+/** `ops; Ann <ann@example.org>, "Doe, Jane" <jane@example.org>` yields `ops` and the two bare addresses. */
 export function receiversIn(text: string): readonly string[] {
   return withoutQuoted(text)
     .split(/[,;]/)

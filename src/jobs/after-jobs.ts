@@ -1,4 +1,4 @@
-/** The field `after` of a job: other jobs that must have ended, and how. */
+/** The job field `after`: the jobs that this one depends on, and the outcome required of each. */
 import { list } from './field-kinds.ts';
 import { ENDS, type End } from './starts-by.ts';
 
@@ -7,7 +7,6 @@ interface Parent {
   readonly end: End;
 }
 
-/** Of one job. */
 const PARENTS_MAX = 50;
 const WORDS: Readonly<Record<string, End>> = {
   ...{ succeeded: 'succeeded', success: 'succeeded', succeeds: 'succeeded', ok: 'succeeded' },

@@ -1,8 +1,8 @@
-/** Dkron's `@after 2030-01-31T09:30:00Z <PT2H`: once, and for two hours also late. A job says the same by `@at` and `catch_up`. */
+/** Dkron's `@after 2030-01-31T09:30:00Z <PT2H`: run once, up to two hours late. It maps to `@at` and `catch_up`. */
 import { parseInstant } from './instant.ts';
 import type { Job } from './job.ts';
 
-/** Undefined: the schedule is another one, or cannot be read. */
+/** Converts Dkron's `@after <time> <grace period>` to `@at` with `catch_up`. Returns undefined for any other text. */
 export function readAfter(schedule: string): Pick<Job, 'schedule' | 'catchUp' | 'catchUpWithinMs'> | undefined {
   const [, time = '', grace = ''] = /^\s*@after\s+(\S+)\s+<?(\S+)\s*$/i.exec(schedule) ?? [];
   const catchUpWithinMs = readPeriod(grace);
@@ -13,7 +13,7 @@ export function readAfter(schedule: string): Pick<Job, 'schedule' | 'catchUp' | 
 
 const LATE_NEVER = { catchUp: 'none', catchUpWithinMs: null } as const;
 
-/** A duration of ISO 8601 such as `PT2H`, in ms. */
+/** Parses an ISO 8601 duration such as `PT2H` into milliseconds. */
 function readPeriod(text: string): number | undefined {
   const [found, ...numbers] =
     /^P(?=\d|T\d)(?:(\d+)W)?(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+)S)?)?$/i.exec(text) ?? [];

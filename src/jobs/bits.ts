@@ -1,18 +1,17 @@
-/** Small sets of numbers as bits of an integer: bit n stands for n (0 to 30). */
+/** Bit sets of small numbers: bit n is set if n (0 to 30) is a member. */
 
-/** The least member at or above `from`, or -1. */
+/** Returns the smallest member at or above `from`, or -1. */
 export function nextBit(bits: number, from: number): number {
   if (from > 30) return -1;
   const above = (bits >>> from) << from;
   return above === 0 ? -1 : 31 - Math.clz32(above & -above);
 }
 
-/** The greatest member at or below `to`, or -1. */
+/** Returns the largest member at or below `to`, or -1. */
 export function previousBit(bits: number, to: number): number {
   return 31 - Math.clz32(bitsBelow(bits, to + 1));
 }
 
-/** The members below `limit`. */
 export function bitsBelow(bits: number, limit: number): number {
   if (limit <= 0) return 0;
   return limit > 30 ? bits : bits & ((1 << limit) - 1);
@@ -24,11 +23,11 @@ export function countBits(bits: number): number {
   return (((pairs + (pairs >>> 4)) & 0x0f0f0f0f) * 0x01010101) >>> 24;
 }
 
-/** Numbers from 0 to 59. */
+/** A set of the numbers 0 to 59, split over two integers. */
 export interface Sixty {
-  /** Bit n: n, 0 to 29. */
+  /** Members 0 to 29. */
   readonly low: number;
-  /** Bit n: 30 + n. */
+  /** Members 30 to 59: bit n represents 30 + n. */
   readonly high: number;
 }
 
@@ -44,7 +43,7 @@ export function previousOfSixty(set: Sixty, to: number): number {
   return high >= 0 ? high + 30 : previousBit(set.low, Math.min(to, 29));
 }
 
-/** How many members are below `limit`. */
+/** Counts the members below `limit`. */
 export function countOfSixty(set: Sixty, limit: number): number {
   return countBits(bitsBelow(set.low, limit)) + countBits(bitsBelow(set.high, limit - 30));
 }

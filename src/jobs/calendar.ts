@@ -1,13 +1,14 @@
 /**
- * A calendar: when jobs that name it do not run. It lists its closures, each a text, on the clock of the job that asks:
+ * Parses calendars, which list the times at which jobs must not run. Each entry (a closure) is read in the time zone of
+ * the job that uses the calendar:
  *
- *   2026-12-25                        a day; 2026-12-24..2027-01-01 several
- *   12-25                             each year
- *   sat, mon-fri                      each week
- *   mon-fri 00:00-08:00               hours of such days; 22:00-06:00 ends on the next day
- *   2026-12-24 14:00-18:00 +01:00     hours on a clock of their own, the same for all jobs
- *   open 2026-12-19                   a day that is open, whatever the others say
- *   2026-12-25 # Christmas Day        with a remark, which may also have a line of its own
+ *   2026-12-25                        one day; 2026-12-24..2027-01-01 is a range
+ *   12-25                             every year
+ *   sat, mon-fri                      every week
+ *   mon-fri 00:00-08:00               part of those days; 22:00-06:00 ends on the next day
+ *   2026-12-24 14:00-18:00 +01:00     a fixed UTC offset, so the same instants for all jobs
+ *   open 2026-12-19                   an exception that overrides all other entries
+ *   2026-12-25 # Christmas Day        a comment, which may also be on its own line
  */
 import type { Fault } from '../base/errors.ts';
 import { Heap } from '../base/heap.ts';
@@ -15,26 +16,26 @@ import { DAY_SECONDS, dateOf, dayNumberOf, daysInMonth, WEEKDAYS, weekdayOf } fr
 import { parseInstant } from './instant.ts';
 
 export const CLOSURES_MAX = 2_000;
-/** A calendar is stored with its earlier versions. */
+/** Kept small because a calendar is stored together with its earlier versions. */
 export const CALENDAR_BYTES_MAX = 64 * 1024;
-/** Of one closure. */
+/** Per closure. */
 const DAYS_MAX = 3_660;
 const LENGTH_MAX = 200;
-/** Of all closures, each day as often as it is named: no server does anything else while it reads a calendar. */
+/** Across all closures, counting repeats. Parsing a calendar blocks the server, so its cost must be bounded. */
 const ALL_DAYS_MAX = 100_000;
 export const CLOSURE =
   'such as 2026-12-25, 2026-12-24..2026-12-31, 12-25 (each year), sat, mon-fri 18:00-24:00, or open 2026-12-19';
 
-/** In seconds of a day, from (inclusive) and to (exclusive). */
+/** A half-open range of seconds within a day. */
 export type Hours = readonly [from: number, to: number];
 
-/** Hours by day: its number since 1970, `12-25` or the weekday. */
+/** Days are keyed by day number since 1970, by month and day (`12-25`), or by weekday name. */
 export interface Calendar {
   readonly closed: ReadonlyMap<string | number, readonly Hours[]>;
   readonly open: ReadonlySet<string | number>;
-  /** In ms, ascending: begins and ends of hours that have a clock of their own, in turns. */
+  /** Alternating start and end instants of the closures that have a fixed UTC offset, in ascending order. */
   readonly edgesMs: readonly number[];
-  /** All weekdays are closed, such as to stop many jobs for a while: no search for the next time looks at its days. */
+  /** All seven weekdays are closed (a way to suspend many jobs), so searches for the next time can stop at once. */
   readonly isNeverOpen: boolean;
 }
 
@@ -44,7 +45,7 @@ const FORM =
 const WEEKDAY = /^(mon|tues?|wed(nes)?|thu(rs?)?|fri|sat(ur)?|sun)(days?)?$/i;
 const NO_CLOSURE = 'is no day and no hours';
 
-/** The first that cannot be read is the fault. */
+/** Stops at the first invalid closure and reports it as a validation error. */
 export function readCalendar(closures: readonly string[], faults: Fault[] = []): Calendar {
   const closed = new Map<string | number, readonly Hours[]>();
   const open = new Set<string | number>();
@@ -79,12 +80,12 @@ function fixedHours(day: number, hours: Hours, offset: string): Hours {
   return [midnightMs + hours[0] * 1_000, midnightMs + hours[1] * 1_000];
 }
 
-/** When 1970 begins on such a clock; undefined: no clock has this offset. */
+/** Returns the instant at which 1970 starts at this UTC offset, or undefined if the offset is invalid. */
 function epochAt(offset: string): number | undefined {
   return parseInstant(`1970-01-01T00:00:00${offset.toUpperCase()}`);
 }
 
-/** Where they meet they are one. */
+/** Sorts the ranges and merges those that touch or overlap. */
 function edgesOf(fixed: readonly Hours[]): readonly number[] {
   const edges: number[] = [];
   const soonest = new Heap<Hours>(([one], [other]) => one < other);
@@ -102,7 +103,7 @@ function isWholeDay([from, to]: Hours): boolean {
   return from === 0 && to === DAY_SECONDS;
 }
 
-/** A text says why it is none. */
+/** Returns an error message if the closure is invalid. */
 function readClosure(text: string) {
   const match = FORM.exec(text.replace(/\s*#.*$/, '').trim());
   if (match === null) return NO_CLOSURE;
@@ -111,7 +112,7 @@ function readClosure(text: string) {
   if (typeof days === 'string') return days;
   const isOpen = match[1] !== undefined;
   if (isOpen && match.groups?.['from'] !== undefined) return 'has hours, and only whole days can be open';
-  // Other days have no instants.
+  // Recurring days do not map to fixed instants.
   if (offset !== undefined && typeof days[0] !== 'number') return 'has an offset, which needs a date with its year';
   if (offset !== undefined && epochAt(offset) === undefined) return 'has an offset that no clock has';
   const [begin, end] = [secondOf(from), secondOf(to)];
@@ -119,12 +120,12 @@ function readClosure(text: string) {
   if (begin === end) return 'has hours that end when they begin';
   const parts = days.map((one): readonly [string | number, Hours] => [one, [begin, begin < end ? end : DAY_SECONDS]]);
   if (begin < end || end === 0) return { parts, isOpen, offset };
-  // The day after 02-28 is not the same each year.
+  // The day after 02-28 depends on the year.
   if (day.length === 5) return 'passes midnight on days without a year: write a line for each day';
   return { parts: [...parts, ...days.map((one) => [dayAfter(one), [0, end]] as const)], isOpen, offset };
 }
 
-/** Of a date with its year, or of a weekday. */
+/** `day` is a day number or a weekday name. */
 function dayAfter(day: string | number): string | number {
   return typeof day === 'number' ? day + 1 : (WEEKDAYS[(WEEKDAYS.indexOf(day) + 1) % 7] as string);
 }
@@ -150,7 +151,7 @@ function weekdaysFrom(first: string, last: string): readonly string[] {
   return Array.from({ length: ((to - from + 7) % 7) + 1 }, (_, at) => WEEKDAYS[(from + at) % 7] as string);
 }
 
-/** Without a year, those of a leap year. */
+/** Dates without a year are resolved in a leap year, so that 02-29 exists. */
 function datesFrom(first: string, last: string): readonly (string | number)[] | string {
   const isYearly = first.length === 5;
   const numbers = [first, last].map((date) => dayNumber(isYearly ? `2000-${date}` : date));
@@ -178,12 +179,12 @@ function monthDay(number: number): string {
   return `${String(month).padStart(2, '0')}-${String(day).padStart(2, '0')}`;
 }
 
-/** When a day is closed; nothing for one that is open. `day`: its number since 1970. */
+/** Returns the closed hours of a day, given as a day number since 1970. */
 export function hoursOn(calendar: Calendar, day: number): readonly Hours[] {
   return isOpenOn(calendar, day) ? [] : keysOf(day).flatMap((key) => calendar.closed.get(key) ?? []);
 }
 
-/** Whatever its closures say. */
+/** Whether an `open` entry overrides the closures on this day. */
 export function isOpenOn({ open }: Calendar, day: number): boolean {
   return open.size > 0 && keysOf(day).some((key) => open.has(key));
 }

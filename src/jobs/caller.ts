@@ -1,29 +1,29 @@
 /**
- * Who made a call, as far as its door could learn it. The log keeps that with the command, and the state with what the call changed.
- * People see it as `by`.
+ * Who sent a request, as far as the transport can tell. The caller is logged with the command, stored with the rows
+ * that the request changed, and shown to users as `by`.
  */
 export interface Caller {
   readonly door: 'http' | 'nats';
-  /** The client brought the token of the API. Absent: the door asked for none. */
+  /** The client presented an API token. Absent if no authentication was required. */
   readonly hasToken?: true;
-  /** The name of that token, unless it is the one of `--api-token-file`. Known from level 8 on. */
+  /** The token's name; absent for the token from `--api-token-file`. Since feature level 8. */
   readonly token?: string;
-  /** As the client names itself, or a proxy that knows its user: `ann@laptop`. Nothing proves it. */
+  /** Unverified name supplied by the client or by a proxy, such as `ann@laptop`. */
   readonly name?: string;
-  /** In which NATS let the client in, where NATS says so. */
+  /** The client's NATS account, if NATS reports it. */
   readonly account?: string;
-  /** The other end of the connection. */
+  /** The remote address of the connection. */
   readonly address?: string;
-  /** The client's address, as a proxy at `address` says. Nothing proves it. */
+  /** Unverified client address forwarded by the proxy at `address`. */
   readonly behind?: string;
 }
 
-/** Of a row that a call has changed. Absent: the cluster did it by itself, or a call below level 7. */
+/** A row that records who changed it. `by` is absent for changes by the cluster itself, and below feature level 7. */
 export interface Signed {
   readonly by?: Caller;
 }
 
-/** Such as `ann@laptop (10.0.0.7)` or `ann@laptop with token deploy (10.0.0.7)`. */
+/** Formats a caller as `ann@laptop (10.0.0.7)` or `ann@laptop with token deploy (10.0.0.7)`. */
 export function callerText({ door, name: given, token, account, address, behind }: Caller): string {
   const name = token === undefined ? given : `${given === undefined ? '' : `${given} with `}token ${token}`;
   const through = [behind, address].filter((one) => one !== undefined).join(' through ') || undefined;
@@ -32,7 +32,7 @@ export function callerText({ door, name: given, token, account, address, behind 
   return name === undefined && door === 'http' ? where : `${name ?? 'a client'} (${where})`;
 }
 
-/** Behind a verb, such as `paused by ann@laptop (10.0.0.7)`; nothing if nobody is known. */
+/** Returns a suffix such as ` by ann@laptop (10.0.0.7)`, or '' if the caller is unknown. */
 export function byWhom(caller: Caller | undefined): string {
   return caller === undefined ? '' : ` by ${callerText(caller)}`;
 }

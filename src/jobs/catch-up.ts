@@ -1,13 +1,13 @@
 /**
- * What becomes of the instants that have come due, be it one or a million after a long night. Each instant between the
- * committed cursor and now is in exactly one item, and the items are in order. Where the timeline of the job says that it does not
- * run, they are skipped for that reason. Elsewhere:
+ * The misfire policy: plans an outcome for every scheduled time that is due, whether one or a million after an outage.
+ * Each time between the committed cursor and now is in exactly one item of the plan, and the items are in order. Times
+ * that the job's timeline excludes are skipped with that reason. For the rest:
  *
  *        older than the window   │  in the window
  *        missed: window-passed   │   a run each
  *
- * If nothing in the window runs, the newest of the older ones does, and the missed stretch ends before it. A job can say
- * otherwise by `catch_up`: that none of the older ones runs, or that the window reaches back to all of them.
+ * If nothing in the window runs, the most recent older time does, and the missed range ends before it. A job can
+ * override this with `catch_up`, to run none of the older times or all of them.
  */
 import type { FireReason } from './fire.ts';
 import { isOneAtATime, type Job, standsInLine } from './job.ts';
@@ -15,17 +15,17 @@ import { countInstants, nextInstant, previousInstant, type ScheduleContext } fro
 import type { Schedule } from './schedule.ts';
 import { type Stretch, stretchesOf, type Timeline, verdictAt } from './timeline.ts';
 
-/** Each missed instant of the last minute runs on its own; of what is older, at most the newest. */
+/** Every overdue time within this window gets its own run. By default, at most one older time does. */
 export const CATCH_UP_WINDOW_MS = 60_000;
-/** Closed days or hours in a row, and years of them, that a search for the next time passes; beyond, the job never runs. */
+/** The search for the next time gives up after this many consecutive closed periods, or after 40 closed years. */
 const STRETCHES_MAX = 2_000;
 const CLOSED_MS_MAX = 40 * 366 * 86_400_000;
-/** About so many outcomes are in one plan: a calendar that closes each other hour makes thousands in a year. */
+/** Approximate cap on the items in one plan. A calendar that closes every other hour yields thousands per year. */
 const ITEMS_MAX = 100;
-/** Of a job that catches up with all. */
+/** The most overdue times that `catch_up: all` runs. */
 const CAUGHT_UP_MAX = 1_000;
 
-/** Old times are due together, and all but the first meet a run of their job. */
+/** Overdue times become due together, so all but the first overlap with an active run. */
 export function catchUpWarnings(job: Job): readonly string[] {
   const { name, catchUp, concurrency } = job;
   if (catchUp !== 'all' || !(isOneAtATime(job) || standsInLine(job))) return [];
@@ -36,19 +36,19 @@ export function catchUpWarnings(job: Job): readonly string[] {
 
 export type CatchUp = Pick<Job, 'catchUp' | 'catchUpWithinMs'>;
 
-/** How a schedule is read: it names the nominal times. */
+/** A schedule together with the context needed to compute its times. */
 export interface NamedTimes {
   readonly schedule: Schedule;
   readonly context: ScheduleContext;
 }
 
-/** What must be known of a job to say which of its instants come next. */
+/** Everything needed to compute a job's next scheduled times. */
 export interface FireSource extends NamedTimes, Timeline {
-  /** The last instant that has an outcome, or when this generation began. */
+  /** The last scheduled time that has an outcome, or the start of this generation. */
   readonly cursorMs: number;
 }
 
-/** A run, or a stretch of instants without one. */
+/** A single run, or a range of scheduled times that do not run. */
 export interface PlannedFire {
   readonly plan: 'run' | 'skipped' | 'missed';
   readonly reason: FireReason;
@@ -59,17 +59,18 @@ export interface PlannedFire {
 
 interface PlanRequest extends FireSource {
   readonly nowMs: number;
-  /** How far back each instant runs on its own. */
+  /** Every scheduled time up to this age gets its own run. */
   readonly windowMs: number;
   readonly max: number;
   readonly catchUp?: CatchUp;
-  /** Why those that are older did not run. */
+  /** The reason recorded for times older than the window. */
   readonly missedReason?: FireReason;
 }
 
 /**
- * Decides all instants in (cursor, now]. `max` bounds the runs of one plan, at least 1: if it or `ITEMS_MAX` cuts the plan, plan again. A run that was
- * missed while the job had not expired is caught up even when it has expired since.
+ * Plans all scheduled times in (cursor, now]. `max` (at least 1) limits the runs in one plan; if it or `ITEMS_MAX`
+ * truncates the plan, call again. A time that fell due before the job expired is caught up even if the job has expired
+ * since.
  */
 export function planFires(request: PlanRequest): readonly PlannedFire[] {
   const { schedule, context, cursorMs, nowMs, max, missedReason = 'window-passed' } = request;
@@ -99,7 +100,7 @@ export function planFires(request: PlanRequest): readonly PlannedFire[] {
   return items;
 }
 
-/** Up to then no instant runs; after it all do that the timeline allows, which `open` says. */
+/** Returns the catch-up cutoff: times up to it are missed, and later times within the `open` periods run. */
 function lastMissedMs(request: PlanRequest, open: readonly Stretch[]): number {
   const { nowMs, windowMs, catchUp } = request;
   const windowFromMs = nowMs - windowMs - 1;
@@ -109,7 +110,7 @@ function lastMissedMs(request: PlanRequest, open: readonly Stretch[]): number {
   return Math.min(windowFromMs, newestMs - 1);
 }
 
-/** As old as the job allows, and no more than `CAUGHT_UP_MAX`, beside those of the usual window. */
+/** The cutoff for `catch_up: all`: within `catch_up_within`, with at most `CAUGHT_UP_MAX` runs before the window. */
 function allFromMs(
   request: PlanRequest,
   open: readonly Stretch[],
@@ -136,8 +137,9 @@ function allFromMs(
 }
 
 /**
- * The next instant that runs. What is skipped before it is decided along with it. If there is none, nothing is planned for the sake of
- * those that are skipped: they become a stretch in the closing that comes next, so an expired job costs nothing.
+ * Returns the next scheduled time that will run. Skipped times before it are recorded together with it. If there is
+ * none, skipped times alone trigger no planning: they are recorded as one range when the generation is closed, so an
+ * expired job costs nothing.
  */
 export function nextDue(source: FireSource): number | null {
   const { schedule, context, cursorMs, pausedUntilMs } = source;
@@ -170,13 +172,14 @@ function together(
 }
 
 /**
- * Up to when the times of a job have their outcome. Usually that is the cursor. If other zone data have named the last time, the
- * present data may name the same time of the clock again, somewhat later:
+ * Returns the time up to which all of a job's scheduled times have an outcome. This is normally the cursor. After a
+ * time zone data update, however, the local time that last ran may map to a slightly later instant, and must not run
+ * again:
  *
- *   03:00 in the zone:   16:00Z ran, by the old data       17:00Z by the new data: has its outcome       17:00Z next day: runs
+ *   03:00 local:   16:00Z (old data) ran      17:00Z (new data) counts as done      17:00Z next day runs
  */
 export function decidedUntilMs({ schedule, context, cursorMs }: FireSource, openedMs: number): number {
-  // A generation begins between two times.
+  // A generation's initial cursor is not a scheduled time.
   if (schedule.type !== 'cron' || cursorMs === openedMs) return cursorMs;
   const beforeMs = previousInstant(schedule, context, cursorMs);
   if (beforeMs === cursorMs) return cursorMs;

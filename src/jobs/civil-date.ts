@@ -1,11 +1,11 @@
-/** The Gregorian calendar in plain numbers, where a `Date` would be a door to the clock and the zone of the machine. */
+/** Gregorian calendar arithmetic on plain numbers. `Date` is avoided: it exposes the machine's clock and time zone. */
 
 export const DAY_SECONDS = 86_400;
 export const WEEKDAYS = ['sun', 'mon', 'tue', 'wed', 'thu', 'fri', 'sat'];
 
 export interface CivilDate {
   readonly year: number;
-  /** From 1. */
+  /** January is 1. */
   readonly month: number;
   readonly day: number;
 }

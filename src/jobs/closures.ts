@@ -1,10 +1,10 @@
-/** When the calendars of a job are closed, and to which day a nominal time moves then. */
+/** Evaluates a job's calendars: when they are closed, and to which business day a scheduled time moves. */
 import { type Calendar, type Hours, hoursOn, isOpenOn } from './calendar.ts';
 import { DAY_SECONDS, dateOf, dayNumberOf, daysInMonth } from './civil-date.ts';
 import type { MonthDays } from './month-days.ts';
 import { stretchAt, stretchEndMs, stretchOffsetMs, type ZoneTable } from './zone.ts';
 
-/** By the clock on the wall, in seconds: whether it is closed then, and until when on that day this stays so. */
+/** Returns whether a local second is closed, and the local second (at most the next midnight) at which that changes. */
 function closingAt(calendars: readonly Calendar[], second: number) {
   const day = Math.floor(second / DAY_SECONDS);
   const time = second - day * DAY_SECONDS;
@@ -22,7 +22,7 @@ export interface Closures {
   readonly zone: ZoneTable;
 }
 
-/** `untilMs`: up to then it is the same at least. */
+/** Returns whether any calendar is closed at `atMs`. The result holds at least until `untilMs`. */
 export function closedAt({ calendars, zone }: Closures, atMs: number) {
   if (calendars.some(({ isNeverOpen }) => isNeverOpen)) return { isClosed: true, untilMs: Number.POSITIVE_INFINITY };
   const stretch = stretchAt(zone, atMs);
@@ -38,18 +38,18 @@ export function closedAt({ calendars, zone }: Closures, atMs: number) {
   return { isClosed: places.some(({ place }) => place % 2 === 1), untilMs: Math.min(untilMs, ...nextMs) };
 }
 
-/** Whole days only: a day that is closed for some hours is a business day. */
+/** A day that is closed for only some hours is still a business day. */
 function isClosedDay(calendars: readonly Calendar[], day: number): boolean {
   const { isClosed, until } = closingAt(calendars, day * DAY_SECONDS);
   return isClosed && until === (day + 1) * DAY_SECONDS;
 }
 
-/** A time moves over so many closed days at most. Where more lie in a row, it stays on its own day, and is skipped there. */
+/** A time moves across at most this many closed days. If more follow, it stays on its own day and is skipped. */
 export const MOVED_DAYS_MAX = 31;
-/** As many as a search looks at for a line that never fires. */
+/** Cache size. Covers the 100 years that are searched for an expression that never fires. */
 const MONTHS_KEPT = 1_300;
 
-/** Where `movedDays` moves a single day. */
+/** The single-day version of `movedDays`. */
 export function movedDay(day: number, calendars: readonly Calendar[], direction: 1 | -1): number {
   for (let distance = 0; distance <= MOVED_DAYS_MAX; distance += 1)
     if (!isClosedDay(calendars, day + distance * direction)) return day + distance * direction;
@@ -61,7 +61,7 @@ export function isAmong(days: MonthDays, dayNumber: number): boolean {
   return ((days(year, month) >>> (day - 1)) & 1) === 1;
 }
 
-/** The days of a schedule, each moved to the next business day (1) or the previous one (-1) if it is closed. */
+/** Moves each closed day of a schedule to the next (1) or previous (-1) business day. */
 export function movedDays(named: MonthDays, calendars: readonly Calendar[], direction: 1 | -1): MonthDays {
   const known = new Map<number, number>();
   return (year, month) => {
@@ -76,7 +76,7 @@ export function movedDays(named: MonthDays, calendars: readonly Calendar[], dire
   };
 }
 
-/** Bit n: day n + 1 of the month. */
+/** Returns the run days of one month as a bit set: bit n is day n + 1. */
 function movedInto(
   { year, month }: { readonly year: number; readonly month: number },
   named: MonthDays,
@@ -86,7 +86,7 @@ function movedInto(
   const first = dayNumberOf(year, month);
   const length = daysInMonth(year, month);
   const isNamed = (number: number) => isAmong(named, number);
-  // Most months of a yearly schedule are far from all its days.
+  // Fast path: most months of a yearly schedule are far from any scheduled day.
   const origins = direction === 1 ? [-MOVED_DAYS_MAX, -1, 0] : [0, length, length - 1 + MOVED_DAYS_MAX];
   const isNear = origins.some((offset) => {
     const date = dateOf(first + offset);
@@ -97,7 +97,7 @@ function movedInto(
     isClosedDay(calendars, first - MOVED_DAYS_MAX + at),
   );
   const isClosed = (number: number) => closed[number - first + MOVED_DAYS_MAX] === true;
-  /** The closed days beside one, as far as a time moves. */
+  /** Returns the consecutive closed days next to a day, up to the maximum move. */
   const closedBeside = (number: number, step: 1 | -1) => {
     const days: number[] = [];
     for (let day = number + step; days.length < MOVED_DAYS_MAX && isClosed(day); day += step) days.push(day);

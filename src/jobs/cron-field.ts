@@ -1,4 +1,4 @@
-/** One field of a cron line: its items, to numbers and to days that lie elsewhere in each month. */
+/** Parses one field of a cron expression into numbers and relative days (such as the last day of the month). */
 import { WEEKDAYS } from './civil-date.ts';
 import type { MovingDay } from './month-days.ts';
 import { distinctDays, readMovingDay, readMovingWeekday } from './moving-day-text.ts';
@@ -15,7 +15,7 @@ export interface FieldSet {
   readonly type: 'set';
   /** Ascending. */
   readonly values: readonly number[];
-  /** Whether an item was `*`, `?`, or one of them by 1. */
+  /** Whether an item was `*` or `?`, with a step of 1 or none. */
   readonly isStar: boolean;
   readonly moving: readonly MovingDay[];
 }
@@ -30,7 +30,7 @@ const MONTHS = ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', '
 export const DAY_OF_MONTH: Field = { name: 'day of month', low: 1, high: 31, names: [] };
 export const DAY_OF_WEEK: Field = { name: 'day of week', low: 0, high: 6, names: WEEKDAYS };
 const YEAR: Field = { name: 'year', low: 1970, high: 2099, names: [] };
-/** From the left, in a line of seven. */
+/** In the order of a seven-field expression. */
 export const FIELDS: readonly Field[] = [
   { name: 'second', low: 0, high: 59, names: [] },
   { name: 'minute', low: 0, high: 59, names: [] },
@@ -41,7 +41,7 @@ export const FIELDS: readonly Field[] = [
   YEAR,
 ];
 
-/** `name`: of the job, which chooses the numbers for `H` and `~`. */
+/** `name` is the job name, which is hashed to choose the values of `H` and `~`. */
 export function readField(text: string, field: Field, name: string): FieldSet | Refused {
   const members = new Set<number>();
   const moving: MovingDay[] = [];
@@ -77,12 +77,12 @@ interface Range {
   readonly isStar: boolean;
 }
 
-/** `H`, `H/15`, `H(0-29)`, and the same as cron writes them: `0~29`. Undefined: the item is something else. */
+/** Parses `H`, `H/15`, `H(0-29)` and cron's equivalent `0~29`. Returns undefined for any other item. */
 function readSpread(item: string, field: Field, name: string): Range | Refused | undefined {
   const found = /^H(?:\((\w+)-(\w+)\))?(?:\/(\d+))?$/i.exec(item) ?? /^(\w*)~(\w*)(?:\/(\d+))?$/.exec(item);
-  // Dkron's `~` and `~/15` begin at another number.
+  // Dkron's `~` and `~/15` use a different hash and are handled separately.
   if (found === null || /^~(?:\/|$)/.test(item) || field === YEAR) return undefined;
-  // Each month has the first 28 days.
+  // The day of month defaults to 1-28, which every month has.
   const [, from = '', to = '', stepText] = found;
   const low = from === '' ? field.low : readValue(from, field);
   const high = to === '' ? (field === DAY_OF_MONTH ? 28 : field.high) : readValue(to, field);
@@ -127,7 +127,7 @@ function readItem(item: string, field: Field): Range | Refused {
   }
   let last = readValue(lastText, field);
   if (last === undefined) return refused(field, `'${cut(lastText)}' must be ${allowedIn(field)}`);
-  // Sunday begins a range as 0 and ends one as 7.
+  // Sunday is 0 at the start of a range and 7 at its end.
   if (field === DAY_OF_WEEK && first > 0 && lastText.toLowerCase() === 'sun') last = 7;
   if (first > last) return refused(field, `the range '${cut(span)}' ends before it begins`);
   return { type: 'range', first, last, step, isStar: false };
@@ -160,7 +160,7 @@ function refused(field: Field, message: string): Refused {
   };
 }
 
-/** Keeps a message readable whatever was sent. */
+/** Truncates user input for use in an error message. */
 export function cut(text: string, length = 40): string {
   return text.length <= length ? text : `${text.slice(0, length)}…`;
 }

@@ -1,17 +1,17 @@
-/** The second opinion on a line that `cron-text.ts` has read: cron-parser must read its normalised text alike. */
+/** Cross-checks our cron parser: the cron-parser package must read the normalised expression the same way. */
 import { type CronExpression, CronExpressionParser } from 'cron-parser';
 import { type Fault, messageOf } from '../base/errors.ts';
 import type { CronLine } from './cron-text.ts';
 
 /**
- * Called at the door only. That cron-parser throws on dates which the calendar does not have is no refusal: such a
- * line is kept and never fires.
+ * Used only during request validation. cron-parser throws on dates that do not exist, but that is not an error here:
+ * such an expression is accepted and never fires.
  */
 export function checkCronLine(line: CronLine): Fault | undefined {
   let read: CronExpression;
   const plain = plainLine(line);
   try {
-    // A fixed date keeps the answer independent of the clock.
+    // A fixed date keeps the result independent of the clock.
     read = CronExpressionParser.parse(plain.text, { tz: 'UTC', currentDate: 0 });
   } catch (error) {
     const message = messageOf(error);
@@ -23,7 +23,7 @@ export function checkCronLine(line: CronLine): Fault | undefined {
   return disagreement(line, `cron-parser reads '${line.text}' otherwise than Carillon: ${differing.join(', ')}`);
 }
 
-/** cron-parser knows no years, no `W` and no `+`, and `#` in no list: the days of such a line are left out of the comparison. */
+/** Drops what cron-parser does not support: the year, and both day fields if they use `L`, `W`, `#` or `+`. */
 function plainLine(line: CronLine): CronLine {
   const fields = line.text.split(' ').slice(0, 6);
   if (!/[LW#+]/.test(line.text)) return { ...line, text: fields.join(' ') };
@@ -38,7 +38,7 @@ function differingFields(line: CronLine, read: CronExpression['fields']): string
   if (!isSame(minute.values, (value) => bitOfSixty(line.minutes, value), 0, 59)) differing.push('minute');
   if (!isSame(hour.values, (value) => bit(line.hours, value), 0, 23)) differing.push('hour');
   if (!isSame(month.values, (value) => bit(line.months, value), 1, 12)) differing.push('month');
-  // In a line of one month it leaves out the days that this month does not have.
+  // For a single month, cron-parser omits the days that the month does not have.
   const longest = month.values.length === 1 ? (LONGEST[(month.values[0] as number) - 1] as number) : 31;
   if (!isSame(dayOfMonth.values, (value) => bit(line.daysOfMonth, value - 1), 1, longest))
     differing.push('day of month');

@@ -1,7 +1,7 @@
 /**
- * The reader for cron lines: 5 to 7 fields, told apart by their count, to sets of numbers. The reader accepts what Dkron's
- * engine accepts, plus 5 fields, 7 as Sunday, `fri-sun`, and Quartz's days and years; but it refuses empty list items, which
- * Dkron drops. It never throws and looks at each character a bounded number of times.
+ * Parses cron expressions of 5 to 7 fields into sets of numbers. It accepts Dkron's syntax, plus five fields, 7 for
+ * Sunday, `fri-sun`, and Quartz's day and year syntax. Unlike Dkron, it rejects empty list items. It never throws and
+ * runs in linear time.
  */
 import type { Fault } from '../base/errors.ts';
 import { bitsBelow, type Sixty } from './bits.ts';
@@ -9,32 +9,32 @@ import { cut, DAY_OF_MONTH, DAY_OF_WEEK, FIELDS, type Field, type FieldSet, read
 import type { MonthDays, MovingDay } from './month-days.ts';
 import { textOfMovingDay } from './moving-day-text.ts';
 
-/** What a line means on a wall clock. */
+/** A parsed cron expression, in local time. */
 export interface CronLine {
-  /** Six fields, and a seventh for years: lists merged, names and `?` resolved, the same line for every way to write it. */
+  /** Canonical form: six fields (seven with years), with lists merged and names and `?` resolved. */
   readonly text: string;
   readonly seconds: Sixty;
   readonly minutes: Sixty;
-  /** Bit n: hour n. */
+  /** Bit n is hour n. */
   readonly hours: number;
-  /** Bit n: day n + 1. */
+  /** Bit n is day n + 1. */
   readonly daysOfMonth: number;
-  /** Bit n: month n, January is 1. */
+  /** Bit n is month n; January is 1. */
   readonly months: number;
-  /** Bit n: Sunday is 0. */
+  /** Bit n is weekday n; Sunday is 0. */
   readonly weekdays: number;
-  /** Days of the month, beside `daysOfMonth`, that lie elsewhere in each month. */
+  /** Relative days such as `L` or `15W`, in addition to `daysOfMonth`. */
   readonly movingDays: readonly MovingDay[];
-  /** The same beside `weekdays`. */
+  /** Relative days such as `5L` or `5#3`, in addition to `weekdays`. */
   readonly movingWeekdays: readonly MovingDay[];
-  /** null: every year. */
+  /** Null means every year. */
   readonly years: readonly number[] | null;
   /**
-   * Whether a day fits if either its day of month or its weekday does. That is so when both fields are restricted;
-   * where one is a star, or the weekdays begin with `+`, both must fit (and the star always does).
+   * Whether a day matches if either its day of month or its weekday does, which is the case when both fields are
+   * restricted. If one is a star, or the weekday field starts with `+`, both must match.
    */
   readonly eitherDay: boolean;
-  /** In place of the days that the fields name: these, moved by calendars. */
+  /** Overrides the day, month and year fields once calendars have moved the scheduled days. */
   readonly days?: MonthDays;
 }
 
@@ -44,7 +44,7 @@ export type ParsedCronLine =
 
 export const SCHEDULE_LENGTH_MAX = 1_024;
 
-/** `name`: of the job, which chooses the numbers for `H` and `~`. */
+/** `name` is the job name, which is hashed to choose the values of `H` and `~`. */
 export function parseCronLine(text: string, name = ''): ParsedCronLine {
   if (text.length > SCHEDULE_LENGTH_MAX) {
     return refuse(text, `a line of at most ${SCHEDULE_LENGTH_MAX} characters`, `it has ${text.length} characters`);
@@ -52,7 +52,7 @@ export function parseCronLine(text: string, name = ''): ParsedCronLine {
   const parts = text.trim().split(/\s+/);
   const count = text.trim() === '' ? 0 : parts.length;
   const spaced = parts.join(' ');
-  // Beside a star the comma is rather one too many.
+  // Detect spaces inside a list. A comma next to a star is more likely a stray one, so it is left alone.
   const joined = spaced.replace(/(?<=\w) ?, ?(?=\w)/g, ',');
   if (joined !== spaced && parseCronLine(joined, name).type === 'line')
     return refuse(
@@ -104,7 +104,7 @@ function lineOf(sets: Sets, mustFitBoth: boolean): CronLine {
   };
 }
 
-/** In the day fields a full list is not a star: whether a field is restricted decides how the two combine. */
+/** A full list in a day field does not become `*`, because a star changes how the two day fields combine. */
 function textOf(set: FieldSet, field: Field): string {
   const isFull = set.values.length === field.high - field.low + 1;
   const isDay = field === DAY_OF_WEEK || field === DAY_OF_MONTH;

@@ -1,6 +1,6 @@
 /**
- * What people paste from a crontab in place of a schedule: a whole line with its command, a variable, a comment. Each is
- * refused with the words that say where its parts belong in a job.
+ * Recognises crontab content pasted in place of a schedule (a whole line with its command, a variable, a comment), so
+ * that the validation error can say which job field each part belongs in.
  */
 
 export interface Misplaced {
@@ -8,7 +8,7 @@ export interface Misplaced {
   readonly allowed: string;
 }
 
-/** Asked of texts that are no schedule. Undefined for one that does not look like part of a crontab either. */
+/** Diagnoses a text that failed to parse as a schedule. Returns undefined if it does not look like crontab content. */
 export function crontabMistake(text: string, isSchedule: (text: string) => boolean): Misplaced | undefined {
   const quoted = /^(["'`])(.*)\1$/.exec(text)?.[2];
   if (quoted !== undefined && isSchedule(quoted)) return { message: 'stands in quotes', allowed: quoted };
@@ -26,7 +26,7 @@ export function crontabMistake(text: string, isSchedule: (text: string) => boole
   };
 }
 
-/** A `#` that stands behind a weekday, as in `5#3`, begins none. */
+/** Only a `#` at the start of a word begins a comment, so `5#3` is kept. */
 export function withoutComments(text: string): string {
   return text.replace(/(?<!\S)#.*/g, '');
 }
@@ -44,7 +44,7 @@ function commandMistake(line: string, isSchedule: (text: string) => boolean): Mi
     if (!isCommand(rest) || !isSchedule(schedule)) continue;
     const [, first = '', own = ''] = USER.exec(rest) ?? [];
     const user = isUsualUser(first) ? first : undefined;
-    // There a percent sign is written with a backslash.
+    // In a crontab, percent signs are escaped.
     const command = (user === undefined ? rest : own).replaceAll('\\%', '%');
     const shown = command.length > COMMAND_SHOWN_MAX ? `${command.slice(0, COMMAND_SHOWN_MAX)}…` : command;
     const allowed = `schedule ${JSON.stringify(schedule)}, and command ${JSON.stringify(shown)}`;
@@ -58,9 +58,11 @@ const COMMAND_SHOWN_MAX = 100;
 const SIX_FIELDS = /^((?:(?:CRON_)?TZ=\S+\s+)?(?:\S+\s+){5}\S+)\s+(\S.*)$/i;
 const FIVE_FIELDS = /^((?:(?:CRON_)?TZ=\S+\s+)?(?:\S+\s+){4}\S+)\s+(\S.*)$/i;
 const DESCRIPTOR = /^((?:(?:CRON_)?TZ=\S+\s+)?@[a-z]+)\s+(\S.*)$/i;
-/** Lines of `/etc/crontab` name a user before the command. Of other users a single line does not tell. */
+/**
+ * Lines in `/etc/crontab` have a user before the command. From a single line, only well-known users can be detected.
+ */
 const USER = /^(\S+)\s+(\S.*)$/;
-/** Users that no program is called like. */
+/** Common user names that are not also program names. */
 const USERS =
   /^(?:root|nobody|daemon|www-data|postgres|apache|ubuntu|debian|admin|deploy|centos|ec2-user|munin|smmsp|logcheck|debian-spamd|list|uucp|amavis|clamav)$/;
 
@@ -68,7 +70,7 @@ export function isUsualUser(word: string): boolean {
   return USERS.test(word);
 }
 
-/** Rather than a seventh field, or a weekday with a slip in it. */
+/** Distinguishes a command from a seventh field or a misspelled weekday. */
 function isCommand(text: string): boolean {
   if (/^(?:sun|mon|tue|wed|thu|fri|sat)[a-z]*(?:[-,/#]\S*)?(?:\s|$)/i.test(text)) return false;
   return /^[a-z_./~$([{"'\\!:]/i.test(text) && text.length > LONGEST_SLIP;

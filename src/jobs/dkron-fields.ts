@@ -1,9 +1,9 @@
-/** Fields of a job that Dkron has too, in its words. */
+/** The job fields that Carillon shares with Dkron, under Dkron's names. */
 import { executorConfig, executorName } from './executor-config.ts';
 import { field } from './field.ts';
 import { choice, count, flag, mapOf, orNull, text, texts, time } from './field-kinds.ts';
 
-/** As Dkron's clients can write them; so many are stored, and `RETRIES_MADE_MAX` are made. */
+/** The range that Dkron clients can send. The value is stored as given, but `RETRIES_MADE_MAX` caps actual retries. */
 const RETRIES_MAX = 0xffff_ffff;
 
 export const DKRON_FIELDS = {
@@ -74,7 +74,7 @@ export const DKRON_FIELDS = {
   }),
   concurrency: field({
     json: 'concurrency',
-    // Dkron's clients may write '', and expect to read what they have written.
+    // Dkron clients may send '' and expect to read it back.
     kind: choice('allow', 'forbid', '', 'queue', 'replace', 'queue-all'),
     standard: 'allow',
     meaning:

@@ -1,6 +1,6 @@
-/** Durations: printed as Go prints them, since Dkron's users have them in their jobs, and read as people write them too. */
+/** Parses and formats durations. Output uses Go's format, as Dkron does; input may also be in plain English. */
 
-/** In whole ms, what is below is cut. Undefined: the text is no duration. May be negative, as in Go. */
+/** Returns whole milliseconds (truncated, and possibly negative as in Go), or undefined if the text is invalid. */
 export function parseDuration(text: string): number | undefined {
   const match = /^([+-]?)(0|(?:(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:ns|us|ms|s|m|h))+)$/.exec(goDuration(text) ?? '');
   if (match === null) return undefined;
@@ -16,8 +16,8 @@ export function parseDuration(text: string): number | undefined {
   return sign === '-' && ms !== 0 ? -ms : ms;
 }
 /**
- * The same duration in the units of Go, which servers and nodes of all builds read: `1h30m` for `1 hour and 30 minutes`, `24h` for `1D`.
- * `1,000s` are a thousand seconds, and `1,5h` is an hour and a half.
+ * Rewrites a duration in Go's syntax, which all versions can parse: `1 hour and 30 minutes` becomes `1h30m`, and `1D`
+ * becomes `24h`. The comma is a thousands separator in `1,000s` and a decimal point in `1,5h`.
  */
 export function goDuration(text: string): string | undefined {
   const words = text.trim().toLowerCase();
@@ -47,7 +47,7 @@ const UNIT_NAMES = [
   ['h', 168, /^(w|weeks?)$/],
 ] as const;
 
-/** As Go prints it: `2m0s`, `1.5s`, `250ms`, `0s`. */
+/** Formats like Go: `2m0s`, `1.5s`, `250ms`, `0s`. */
 export function formatDuration(durationMs: number): string {
   const sign = durationMs < 0 ? '-' : '';
   const ms = Math.trunc(Math.abs(durationMs));
@@ -61,7 +61,7 @@ export function formatDuration(durationMs: number): string {
 }
 
 const LENGTH_MAX = 100;
-/** Go counts ns in 63 bits, about 292 years. */
+/** Go stores nanoseconds in 63 bits, which is about 292 years. */
 const GO_MAX_NS = 2n ** 63n - 1n;
 const NANOSECONDS: ReadonlyMap<string, bigint> = new Map([
   ['ns', 1n],

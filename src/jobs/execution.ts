@@ -1,52 +1,56 @@
 /**
+ * An execution is one attempt of a run on one node. Its states:
+ *
  *   assigned ──► started ──► succeeded · failed · timed-out · cancelled · refused · lost
  *      └───────► refused · lost · cancelled
  *
- * `started` is never replicated: rows say assigned until `finish` brings the start time.
+ * `started` is never replicated: the row stays `assigned` until `finish` reports the start time.
  */
 export type ExecutionState = 'assigned' | 'started' | ExecutionOutcome;
 
 export const EXECUTION_OUTCOMES = ['succeeded', 'failed', 'timed-out', 'cancelled', 'refused', 'lost'] as const;
 export type ExecutionOutcome = (typeof EXECUTION_OUTCOMES)[number];
 
-/** Why the attempt ended: by its node, which was about to stop. */
+/** Finish reason: the node terminated the attempt because it was shutting down. */
 export const NODE_STOPPED = 'node-stopped';
-/** The same: its job must not run at that time. */
+/** Finish reason: the attempt was terminated by one of its job's blackout calendars. */
 export const BLACKOUT = 'blackout';
 
-/** Of the reason that the work itself gives for its failure. */
+/** Limit for a failure reason supplied by user code. */
 export const REASON_CHARACTERS_MAX = 200;
 
-/** Whether the attempt may have touched the world: a refused one never started, so it may be placed again freely. */
+/** Whether the attempt may have had side effects. A refused attempt never started, so it is safe to place again. */
 export function mayHaveStarted(outcome: ExecutionOutcome): boolean {
   return outcome !== 'refused';
 }
 
-/** So much later at the earliest another attempt is of use, as the work itself has said; null: never. Absent: the job decides alone. */
+/**
+ * The minimum retry delay in ms that user code asked for; null means do not retry. If absent, the job's policy applies.
+ */
 export type SaidRetry = number | null;
 
-/** How an execution ended, as it goes into the log. */
+/** The result of an execution, as written to the Raft log. */
 export interface Finish {
   readonly execution: string;
   readonly outcome: ExecutionOutcome;
   readonly reason: string;
-  /** By the node's wall clock; null if it never started or that is not known. */
+  /** By the node's wall clock. Null if the attempt never started or the time is unknown. */
   readonly startedAtMs: number | null;
   readonly finishedAtMs: number;
   readonly exitCode: number | null;
   readonly signal: string | null;
   readonly result: string | null;
-  /** As in `SaidRetry`. Known from level 9 on. */
+  /** Since feature level 9. */
   readonly retryInMs?: SaidRetry;
   /** The last 4 KiB of the output, as text (bytes that are not UTF-8 become U+FFFD). */
   readonly outputTail: string;
-  /** All bytes written. */
+  /** The total size of the output. */
   readonly outputBytes: number;
-  /** Bytes of the tail that went to the output store, 0 if `outputTail` is all there is. */
+  /** The number of trailing bytes sent to the output store; 0 if `outputTail` is the whole output. */
   readonly storedBytes: number;
 }
 
-/** Where nothing is known of how it went. */
+/** Default values for an execution whose details are unknown. */
 export const UNKNOWN_FINISH = {
   reason: '',
   startedAtMs: null,
@@ -58,8 +62,10 @@ export const UNKNOWN_FINISH = {
   storedBytes: 0,
 } as const;
 
-/** Why an attempt never started. `cancelled` has an outcome of its own. `node-gone`: its node had left, or nobody
- * was there to hear the order. */
+/**
+ * Why an attempt never started (cancellation is a separate outcome). `node-gone` means that the node had left, or that
+ * the order had no subscriber.
+ */
 export type RefusalReason =
   | 'session'
   | 'start-by'

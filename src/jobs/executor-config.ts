@@ -1,11 +1,11 @@
-/** The fields `executor` and `executor_config` of a job, as clients write them. */
+/** Parses the job fields `executor` and `executor_config`. */
 import { anything, type Schema, type Shape } from '../base/shape.ts';
 import { type Json, type Kind, mapOf, text } from './field-kinds.ts';
 import type { ExecutorKind } from './options/executor-kind.ts';
 import { EXECUTORS, kindOf } from './options/executor-kinds.ts';
 import { variablesText } from './variables.ts';
 
-/** `Shell ` means `shell`, as with words of other fields. The name of a program of the nodes is that of its file. */
+/** Built-in executor names are trimmed and lower-cased. Names of custom executors are file names and stay as given. */
 export const executorName: Kind<string, string> = {
   ...text,
   read(value, field, faults) {
@@ -26,9 +26,9 @@ export const executorConfig = {
   shape: OPTIONS_SHAPE,
 };
 
-/** Dkron's options are texts, and its clients can read nothing else: `true` is stored as "true", null as "". */
+/** Dkron clients can only read string options, so `true` is stored as "true" and null as "". */
 function optionOf(value: Json, path: string): Json {
-  // Any JSON is meant there, as it is.
+  // `input` accepts any JSON value unchanged.
   if (typeof value === 'string' || path === 'executor_config.input') return value;
   if (value === null) return '';
   if (path === 'executor_config.env') return variablesText(value);
@@ -36,12 +36,12 @@ function optionOf(value: Json, path: string): Json {
   return typeof value !== 'object' || WRITTEN_AS_JSON.has(path) ? JSON.stringify(value) : value;
 }
 
-/** Options that read lists and objects, too. */
+/** Options that also accept a list or an object, which is stored as JSON text. */
 const WRITTEN_AS_JSON: ReadonlySet<string> = new Set(
   ['headers', 'volumes', 'manifest'].map((option) => `executor_config.${option}`),
 );
 
-/** Without types: clients may also send numbers and lists, which become strings. */
+/** The schemas have no types because clients may also send numbers and lists, which are converted to strings. */
 function describeOptions(): Readonly<Record<string, Schema>> {
   const meanings = new Map<string, string[]>();
   for (const [executor, { options }] of Object.entries<ExecutorKind>(EXECUTORS)) {

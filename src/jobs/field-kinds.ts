@@ -1,6 +1,6 @@
 /**
- * The kinds of values that a job's fields have: how each is read from JSON, written to it, and typed on the command line. What
- * cannot be read is told as a fault, and the field is at its default then.
+ * The value types of job fields: how each is read from JSON, written to JSON and entered on the command line. An
+ * invalid value is reported as a validation error, and the field keeps its default.
  */
 import type { Fault } from '../base/errors.ts';
 import * as shapes from '../base/shape.ts';
@@ -15,15 +15,15 @@ export function isJsonMap(value: unknown): value is JsonMap {
   return value !== null && typeof value === 'object' && !Array.isArray(value);
 }
 
-/** `Written`: the JSON that stands for a value. */
+/** `Written` is the type of the value's JSON representation. */
 export interface Kind<Value, Written = unknown> {
-  /** As the manual names it. */
+  /** The type name shown in the manual. */
   readonly type: string;
   readonly shape: shapes.Shape<Written>;
-  /** Undefined: the default is meant, or there is a fault. */
+  /** Returns undefined if the default applies or the value is invalid. */
   read(value: Json, field: string, faults: Fault[]): Value | undefined;
   write(value: Value): Json;
-  /** What stands behind the option on the command line; '': nothing, it is a switch. */
+  /** The flag's argument in `--help`; '' for a boolean flag. */
   readonly placeholder: string;
 }
 
@@ -82,7 +82,7 @@ export function decimal(low: number, high: number): Kind<number, number> {
   };
 }
 
-/** Within a map a number may be a text, as all values of `name=value` on the command line are. */
+/** Also accepts a numeric string, because the command line sends all `name=value` pairs as strings. */
 export function orText(kind: Kind<number, number>): Kind<number, number> {
   return {
     ...kind,
@@ -91,7 +91,7 @@ export function orText(kind: Kind<number, number>): Kind<number, number> {
   };
 }
 
-/** `or` is a word that may stand in the place of the number. */
+/** Accepts an integer or the keyword `or`. */
 export function countOr<Word extends string>(or: Word, low: number, high: number): Kind<number | Word, number | Word> {
   const numbers = count(low, high);
   return {
@@ -107,7 +107,7 @@ export function countOr<Word extends string>(or: Word, low: number, high: number
   };
 }
 
-/** '' is the default. */
+/** An empty string selects the default. */
 export function choice<Word extends string>(...words: readonly Word[]): Kind<Word, Word> {
   const allowed = words.filter((word) => word !== '').join(', ');
   return {
@@ -126,7 +126,7 @@ export function choice<Word extends string>(...words: readonly Word[]): Kind<Wor
   };
 }
 
-/** A list of words, or a text with commas between them. */
+/** Accepts a list of keywords or a comma-separated string. */
 export function words<Word extends string>(...known: readonly Word[]): Kind<readonly Word[], readonly Word[]> {
   const allowed = `a list of ${known.join(', ')}`;
   return {
@@ -145,7 +145,7 @@ export function words<Word extends string>(...known: readonly Word[]): Kind<read
   };
 }
 
-/** A list, or a text such as `Failed, not_started`. */
+/** Splits a list, or a string such as `Failed, not_started`, into normalised keywords. */
 export function wordsIn(given: Json): readonly string[] {
   const texts = [given].flat().map((one) => (typeof one === 'string' ? one : JSON.stringify(one)));
   return texts.flatMap(
@@ -160,16 +160,16 @@ export function wordsIn(given: Json): readonly string[] {
 interface ListRules {
   readonly type: string;
   readonly placeholder: string;
-  /** Takes a text with several apart. */
+  /** Splits a string into items. */
   readonly split: (text: string) => readonly string[];
   readonly allowed: string;
-  /** An empty list is refused. Default: it stands for none. */
+  /** Rejects an empty list. By default, an empty list means that the field is unset. */
   readonly isNeeded?: boolean;
-  /** A text says what is wrong with them. */
+  /** Validates and normalises the items. Returns an error message if they are invalid. */
   readonly read: (texts: readonly string[]) => readonly string[] | string;
 }
 
-/** A list, or one text with several. */
+/** Accepts a list, or one string that contains several items. */
 export function list(rules: ListRules): Kind<readonly string[], readonly string[]> {
   const { type, placeholder, split, allowed, isNeeded = false, read } = rules;
   return {
@@ -190,7 +190,7 @@ export function list(rules: ListRules): Kind<readonly string[], readonly string[
   };
 }
 
-/** A list of at most so many names. */
+/** A deduplicated list of at most `most` names. */
 export function names(split: ListRules['split'], most: number, allowed: string, isNeeded = false) {
   const read = (texts: readonly string[]) => {
     const found = [...new Set(texts)];
@@ -199,22 +199,21 @@ export function names(split: ListRules['split'], most: number, allowed: string, 
   return list({ type: 'list', placeholder: '<names>', split, allowed, isNeeded, read });
 }
 
-/** In bytes; written in the largest unit that leaves it whole. */
+/** A size in bytes, written in the largest unit that keeps it a whole number. */
 export const size: Kind<number, string> = {
   type: 'size',
   shape: shapes.text(),
   placeholder: '<size>',
   read(value, field, faults) {
     if (value === '') return undefined;
-    // Without a unit it would be bytes, which nobody means.
+    // Require a unit: a bare number would mean bytes, which is never intended.
     const bytes = typeof value === 'string' && /[a-z]/i.test(value) ? parseSize(value) : undefined;
     return bytes ?? fault(faults, field, value, 'a size such as 512MB (B, KB, MB, GB, TB)', 'is not a size');
   },
   write: formatSize,
 };
 
-/** Written as Go writes durations, read to the millisecond. */
-/** `least`: for messages, of a field whose check refuses shorter ones. */
+/** A duration in ms, written in Go's format. `least` only appears in error messages; it is enforced elsewhere. */
 export function duration(highMs = Number.MAX_SAFE_INTEGER, least = '0s'): Kind<number, string> {
   return {
     type: 'duration',
@@ -224,7 +223,7 @@ export function duration(highMs = Number.MAX_SAFE_INTEGER, least = '0s'): Kind<n
       if (value === '') return undefined;
       const text = typeof value === 'number' ? String(value) : value;
       if (typeof text !== 'string') return wrong(faults, field, value, 'a string');
-      // Seconds to some, minutes to others.
+      // A bare number is ambiguous: it could mean seconds or minutes.
       if (/^[0-9]{1,9}$/.test(text) && Number(text) > 0)
         return fault(faults, field, value, `${text}s, ${text}m or ${text}h`, 'has no unit');
       const ms = parseDuration(text);
@@ -238,12 +237,12 @@ export function duration(highMs = Number.MAX_SAFE_INTEGER, least = '0s'): Kind<n
   };
 }
 
-/** `1h`, where Go writes `1h0m0s`. */
+/** Omits trailing zero units: `1h` instead of Go's `1h0m0s`. */
 export function shortDuration(ms: number): string {
   return formatDuration(ms).replace(/(?<=[hm])0[ms](0s)?$/, '');
 }
 
-/** For sentences: from a minute on in whole seconds. */
+/** Formats a duration for display, rounded to whole seconds from one minute up. */
 export function roundDuration(ms: number): string {
   return shortDuration(ms < 60_000 ? ms : Math.round(ms / 1_000) * 1_000);
 }
@@ -264,7 +263,7 @@ export const time: Kind<number, string> = {
   write: writeInstant,
 };
 
-/** `null` for a text or a map is an empty one, as in Dkron. */
+/** Treats `null` as an empty string or map, as Dkron does. */
 export function orNull<Value, Written>(kind: Kind<Value, Written>, empty: Value): Kind<Value, Written> {
   return {
     ...kind,
@@ -272,7 +271,7 @@ export function orNull<Value, Written>(kind: Kind<Value, Written>, empty: Value)
   };
 }
 
-/** An object with values of one kind; an empty one is none. */
+/** A map with values of one type. An empty map means that the field is unset. */
 export function mapOf<Value, Written>(
   { read, write, shape }: Pick<Kind<Value, Written>, 'read' | 'write' | 'shape'>,
   { type, allowed }: { readonly type: string; readonly allowed: string },
@@ -293,7 +292,7 @@ export function mapOf<Value, Written>(
   };
 }
 
-/** Tags, labels, variables. */
+/** A string map, used for tags, labels and environment variables. */
 export const texts = mapOf(orNull(text, ''), {
   type: 'object of strings',
   allowed: 'an object whose values are strings',
@@ -301,7 +300,7 @@ export const texts = mapOf(orNull(text, ''), {
 
 type ValuesOf<Parts> = { readonly [Name in keyof Parts]?: Parts[Name] extends Kind<infer Value> ? Value : never };
 
-/** An object with parts of its own, each of which may be missing; an empty one is none. */
+/** An object with a fixed set of optional properties. An empty object means that the field is unset. */
 export function objectOf<
   Parts extends Readonly<Record<string, Pick<Kind<never>, 'write' | 'type'> & { read: unknown }>>,
 >(kinds: Parts): Kind<ValuesOf<Parts>> {
@@ -331,7 +330,7 @@ export function objectOf<
   };
 }
 
-/** A value of another type than the field has. */
+/** Reports a value of the wrong JSON type. */
 function wrong(faults: Fault[], field: string, value: Json, allowed: string): undefined {
   return fault(faults, field, value, allowed, `is ${kindOf(value)}`);
 }

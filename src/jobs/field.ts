@@ -1,24 +1,24 @@
-/** One field of a job, as its tables write it down. */
+/** The definition of one job field. */
 import type { Kind } from './field-kinds.ts';
 
 export interface Field<Value, Default = Value, Name extends string = string, Written = unknown> {
-  /** In JSON: Dkron's name where Dkron has the field. */
+  /** The field's name in JSON, which is Dkron's name if Dkron has the field. */
   readonly json: Name;
   readonly kind: Kind<Value, Written>;
   readonly standard: Default;
-  /** The default in the manual, where it is more than a value. */
+  /** How the manual describes the default, if the value alone does not explain it. */
   readonly standardText?: string;
-  /** For the manual and `--help`. */
+  /** The description in the manual and in `--help`. */
   readonly meaning: string;
-  /** The feature level from which on all servers know it. Default: 1. */
+  /** The feature level that introduced the field. Default: 1. */
   readonly level?: number;
-  /** Values that came later than the field: below their level it is at its default instead. */
+  /** Feature levels of values that were added later. Below a value's level, the field falls back to its default. */
   readonly valueLevels?: Readonly<Record<string, number>>;
-  /** On the command line, without `--`; null: there is none. Default: the name in JSON, with hyphens. */
+  /** The flag name without `--`, or null for no flag. Default: the JSON name with hyphens. */
   readonly option?: string | null;
 }
 
-/** With the type of the default as narrow as that of the values. */
+/** An identity function that infers the narrowest types for the definition. */
 export function field<Value, Default extends Value | null, const Name extends string, Written>(
   entry: Field<Value, Default, Name, Written>,
 ): Field<Value, Default, Name, Written> {

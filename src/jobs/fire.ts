@@ -1,4 +1,4 @@
-/** `open` while the fire's run is pending or was assigned and nothing is known of its start. */
+/** The recorded outcome of a scheduled time (a fire). It is `open` until its run is known to have started. */
 export type FireOutcome = 'open' | 'ran' | 'skipped' | 'missed';
 
 export const SKIP_REASONS = ['overlap', 'stopped', 'paused', 'disabled', 'not-yet', 'calendar', 'expired'] as const;
@@ -14,12 +14,12 @@ export const MISS_REASONS = [
 
 export type SkipReason = (typeof SKIP_REASONS)[number];
 export type MissReason = (typeof MISS_REASONS)[number];
-/** '' for open and ran. */
+/** Empty for the outcomes `open` and `ran`. */
 export type FireReason = '' | SkipReason | MissReason;
 
 /**
- * Nominal times without a run that nobody calls missed unless asked for them: a pause has skipped them, or something else has, or they
- * lie between a backup and its restore, and may have run.
+ * Scheduled times without a run that count as missed only on request: those skipped by a pause, those skipped for
+ * another reason, and those between a backup and its restore, which may have run.
  */
 export const MISSED_KINDS = ['paused', 'skipped', 'restored'] as const;
 export type MissedKind = (typeof MISSED_KINDS)[number];

@@ -1,11 +1,11 @@
 /**
- * The expression of `expectBody`. Dkron's users wrote theirs for Go, ours are run by JavaScript: what both read alike
- * is taken, flags in front are carried over, and what JavaScript would take for something else is a fault.
+ * Parses the regular expression in `expectBody`. Dkron users wrote theirs for Go, but Carillon runs them in JavaScript.
+ * Syntax common to both is accepted, leading flags are converted, and syntax that JavaScript would misread is rejected.
  */
 
 export interface Pattern {
   readonly source: string;
-  /** Of `i`, `m`, `s`. */
+  /** Any of `i`, `m` and `s`. */
   readonly flags: string;
 }
 
@@ -14,7 +14,9 @@ export type PatternRead =
   | { readonly type: 'fault'; readonly message: string };
 
 const CHARACTERS_MAX = 1_000;
-/** As in Go, nested counts multiplied. What they unfold to is compiled before any time limit can end it. */
+/**
+ * As in Go, nested counts are multiplied. Repeats are expanded at compile time, where no timeout can interrupt them.
+ */
 const REPEATS_MAX = 1_000;
 
 export const PATTERN =
@@ -38,7 +40,7 @@ export function parsePattern(text: string): PatternRead {
   return { type: 'pattern', pattern };
 }
 
-/** A part that Go reads and JavaScript reads as something else, or that only some versions of JavaScript read. */
+/** Finds Go syntax that JavaScript reads differently, or that only some JavaScript versions support. */
 function findForeign(source: string): string | undefined {
   for (const { 0: token, index } of source.matchAll(TOKENS)) {
     const [group] = token === '(' ? (FOREIGN_GROUP.exec(source.slice(index)) ?? []) : [];
@@ -51,9 +53,9 @@ function findForeign(source: string): string | undefined {
   return undefined;
 }
 
-/** How often the most repeated atom stands there once all counts are written out. */
+/** Returns how often the most repeated atom occurs once all counts are expanded. */
 function repeatsOf(source: string): number {
-  /** Of the groups that are open: the most within them so far. */
+  /** The highest repeat count so far in each open group. */
   const open: number[] = [1];
   let last = 1;
   for (const { 0: token, 1: least, 2: comma, 3: most } of source.matchAll(TOKENS)) {
@@ -71,11 +73,11 @@ function fault(message: string): PatternRead {
   return { type: 'fault', message };
 }
 
-/** Begin and end of text, a literal stretch, a byte, a bell, classes of Unicode, a long code point. */
+/** Start and end of text, literal quoting, a byte, the bell, Unicode classes, and a long code point. */
 const FOREIGN_ESCAPES: ReadonlySet<string> = new Set(
   ['A', 'z', 'Q', 'E', 'C', 'a', 'p', 'P', 'x{'].map((rest) => `\\${rest}`),
 );
 const FOREIGN_GROUP = /^\(\?(P<|[a-zA-Z-]+[:)])/;
 const NAMED_CLASS = /^\[.*(?<!\\)(\[:\^?[a-z]+:\])$/s;
-/** An escape, a class as JavaScript ends it, a count, or one character. */
+/** Matches an escape, a character class (by JavaScript's rules), a repeat count, or a single character. */
 const TOKENS = /\\x\{|\\[\s\S]|\[(?:\\[\s\S]|[^\]\\])*\]|\{([0-9]+)(,([0-9]*))?\}|[\s\S]/g;

@@ -1,4 +1,4 @@
-/** What people and programs can be told of a job. */
+/** The event types that a job's notifications can report. */
 export const HAPPENINGS = {
   started: 'a run has begun',
   succeeded: 'a run succeeded',

@@ -1,9 +1,10 @@
 /**
- * Ids as text, read strictly: what this file would not write, it does not read.
+ * Formats and parses ids. Parsing is strict: only the canonical form is accepted.
  *
- *   uid         <place>-<index>              of its first put, in its log entry and of that; both base 36, lower case
- *   run         <uid>-s<nominal ms>          by schedule
- *               <uid>-h<hash> -p<hash> -b<hash> -e<hash>   by hand, by a parent, by a backfill, by an event
+ *   uid         <position>-<index>           the job's position in the log entry that created it, and the entry's
+ *                                            index; both in lower-case base 36
+ *   run         <uid>-s<scheduled ms>        scheduled run
+ *               <uid>-h<hash>                manual run; likewise p (parent), b (backfill) and e (event)
  *   execution   <run>-<target ordinal>-<attempt>
  */
 import assert from 'node:assert/strict';
@@ -22,16 +23,16 @@ export interface Uid {
 export interface RunIdParts {
   readonly uid: string;
   readonly cause: Cause;
-  /** The text after the cause's letter: nominal ms, or the hash. */
+  /** The text after the cause letter: the scheduled time in ms, or a hash. */
   readonly key: string;
   readonly nominalMs: number | null;
 }
 
 export interface ExecutionIdParts {
   readonly run: string;
-  /** Which of the run's targets, from 0. */
+  /** The zero-based index of the run's target. */
   readonly ordinal: number;
-  /** From 1. */
+  /** Starts at 1. */
   readonly attempt: number;
 }
 
@@ -48,9 +49,9 @@ export function parseUid(text: string): Uid | undefined {
   return place <= PLACE_MAX && index <= INDEX_MAX ? { place, index } : undefined;
 }
 
-/** The uid in fixed width, so that keys sort as the numbers do. */
+/** Pads a uid to a fixed width, so that keys sort in numeric order. */
 export function uidKey(uid: string): string {
-  // One entry's rows mostly belong to one job.
+  // Cache the last result: the rows of one log entry usually belong to one job.
   if (uid !== memo.uid) memo = { uid, key: padUid(uid) };
   return memo.key;
 }
@@ -91,13 +92,13 @@ export function parseRunId(text: string): RunIdParts | undefined {
   return nominalMs === undefined ? undefined : { uid, cause: letter, key, nominalMs };
 }
 
-/** Of an id that is known to be a run's: its uid, and `<cause><key>`, which its row is found by. */
+/** Splits a valid run id into the job's uid and the row key `<cause><key>`. */
 export function partsOfRun(run: string): readonly [uid: string, key: string] {
   const cut = run.lastIndexOf('-');
   return [run.slice(0, cut), run.slice(cut + 1)];
 }
 
-/** Of an id that is known to be a run's. */
+/** `run` must be a valid run id. */
 export function causeOfRun(run: string): Cause {
   return run[run.lastIndexOf('-') + 1] as Cause;
 }
@@ -123,7 +124,7 @@ export function uidOfExecution(text: string): string | undefined {
   return run === undefined ? undefined : partsOfRun(run)[0];
 }
 
-/** 26 characters base 32 (RFC 4648, lower case) of SHA-256 over the text: 130 bits. */
+/** Returns the first 130 bits of the text's SHA-256 as 26 lower-case base 32 characters (RFC 4648). */
 export function hashKey(text: string): string {
   const digest = hash('sha256', text, 'buffer');
   let key = '';
@@ -142,12 +143,12 @@ export function hashKey(text: string): string {
   return key;
 }
 
-/** Names of nodes and of clusters. */
+/** Also applies to cluster names. */
 export function isNodeName(text: string): boolean {
   return /^[a-z0-9_-]{1,63}$/.test(text);
 }
 
-/** Letters are lower case, or of an alphabet without case. */
+/** Letters must be lower case, or from a script without case. */
 export function isJobName(text: string): boolean {
   return text.length <= JOB_NAME_BYTES_MAX && Buffer.byteLength(text, 'utf8') <= JOB_NAME_BYTES_MAX && isNameText(text);
 }
@@ -155,7 +156,7 @@ export function isJobName(text: string): boolean {
 const JOB_NAME_BYTES_MAX = 255;
 const HASH_LENGTH = 26;
 const BASE32 = 'abcdefghijklmnopqrstuvwxyz234567';
-/** The greatest time that a `Date` can hold. */
+/** The latest time that a `Date` can represent. */
 const TIME_MS_MAX = 8_640_000_000_000_000;
 const ORDINAL_MAX = 0xffff_ffff;
 

@@ -1,6 +1,6 @@
 /**
- * The field `inputs` of a job: parameters with a type, a default and the values that are allowed. A run by hand can be given others. A
- * command finds them as variables, a function as fields of its input.
+ * The job field `inputs`: typed parameters with a default and allowed values, which a manual run can override. A
+ * command receives them as environment variables, a function as fields of its input.
  */
 import type { Fault } from '../base/errors.ts';
 import { membersOf } from '../base/json-parts.ts';
@@ -15,9 +15,9 @@ const TYPES = ['text', 'number', 'boolean'] as const;
 
 export interface Input {
   readonly type: (typeof TYPES)[number];
-  /** Absent: each run must be given a value. */
+  /** If absent, every run must supply a value. */
   readonly default?: Value;
-  /** Absent: all of the type. */
+  /** If absent, any value of the type is allowed. */
   readonly allowed?: readonly Value[];
 }
 export type Inputs = Readonly<Record<string, Input>>;
@@ -57,7 +57,9 @@ const input: Pick<Kind<Input, Input>, 'read' | 'write' | 'shape'> = {
   write: (value) => value as unknown as Json,
 };
 
-/** `Rome` is a default, `Rome|Paris` are all values with the default in front, and an empty text is none. */
+/**
+ * Expands shorthands: `Rome` is a default, `Rome|Paris` lists the allowed values (default first), '' has no default.
+ */
 function documentOf(given: Json): JsonMap {
   if (isJsonMap(given)) return given;
   if (typeof given !== 'string') return { default: given };
@@ -72,7 +74,7 @@ function typeOf(value: Json): string {
   return typeof value === 'string' ? 'text' : typeof value;
 }
 
-/** Undefined: it is none of the type. The command line sends all values as texts. */
+/** Converts a value to the type, or returns undefined. The command line sends all values as strings. */
 function valueIn(type: Input['type'], value: Json): Value | undefined {
   if (type === 'text')
     return typeof value === 'string'
@@ -100,7 +102,7 @@ function allowedText({ type, allowed }: Input): string {
   return { text: 'a text', number: 'a number', boolean: 'true or false' }[type];
 }
 
-/** The values that one run is given, by name. What is missing and has no default is a fault too. */
+/** Validates the input values of one run. A missing input without a default is an error. */
 export function readInputs(known: Inputs | null, given: Json, faults: Fault[]): Readonly<Record<string, Value>> {
   const all = known ?? {};
   const names = Object.keys(all).join(', ') || 'none: the job has no inputs';
@@ -132,7 +134,7 @@ export function readInputs(known: Inputs | null, given: Json, faults: Fault[]): 
   return Object.fromEntries(values);
 }
 
-/** Names of those without a default. */
+/** Returns the names of the inputs that have no default. */
 export function neededInputs(known: Inputs | null): readonly string[] {
   return Object.entries(known ?? {}).flatMap(([name, own]) => (own.default === undefined ? [name] : []));
 }
@@ -147,13 +149,13 @@ export function asVariables(values: Readonly<Record<string, Value>>): Readonly<R
 }
 
 interface Fields {
-  /** Where the input has none of its own. */
+  /** Defaults for fields that `input` does not set. */
   readonly before?: Readonly<Record<string, Value>>;
-  /** In place of its own. */
+  /** Values that override the fields of `input`. */
   readonly after?: Readonly<Record<string, Value>>;
 }
 
-/** The options of a function with these fields in its `input`; one that is no object stays as it is. */
+/** Merges fields into a function's `input` option. An `input` that is not an object is left unchanged. */
 export function withInputFields(config: JsonMap, { before = {}, after = {} }: Fields): JsonMap {
   const { input: own = '', [WRITTEN_INPUT]: written, ...others } = config;
   if (own !== '' && !isJsonMap(own)) return config;
@@ -168,7 +170,7 @@ export function withInputFields(config: JsonMap, { before = {}, after = {} }: Fi
   return withInput(others, JSON.parse(text) as Json, text);
 }
 
-/** The `input` of one run of a function: that of `config`, with the values of the run's inputs as fields. */
+/** Returns the `input` option for one run of a function: the one in `config`, with the run's inputs merged in. */
 export function withRunInputs(config: JsonMap, values: InputValues): JsonMap {
   const { input, [WRITTEN_INPUT]: written = '' } = config;
   return {

@@ -1,11 +1,12 @@
-/** Times as people and programs write them: RFC 3339, also without an offset, which is on the clock of a zone then. */
+/** Parses and formats timestamps: RFC 3339 and common variants, including local times without an offset. */
 import { dateOf, dayNumberOf, daysInMonth } from './civil-date.ts';
 import { offsetAt, stretchAt, stretchEndMs, stretchOffsetMs, stretchStartMs, UTC, type ZoneTable } from './zone.ts';
 
 /**
- * RFC 3339, also with a blank in place of the T, with the date as 2026/12/24 or 24.12.2026, or without offset, seconds or time. Digits below the millisecond
- * are cut. Without an offset the clock of `zone` counts: the first moment at which that shows this time, or has passed it where it leaves the time out.
- * null for the zero time, which Go clients send for "unset"; undefined for anything else, and for days that the calendar does not have.
+ * Parses RFC 3339. Also accepts a space for the T, the dates 2026/12/24 and 24.12.2026, and a missing offset, seconds
+ * or time. Digits beyond the millisecond are dropped. A time without an offset is local to `zone`: a repeated time
+ * resolves to its first occurrence, and a skipped time to the end of the gap. Returns null for Go's zero time, which
+ * clients send for "unset", and undefined for invalid text or dates.
  */
 export function readInstantIn(text: string, zone: ZoneTable): number | null | undefined {
   if (text.startsWith('0001-01-01T')) return null;
@@ -14,13 +15,13 @@ export function readInstantIn(text: string, zone: ZoneTable): number | null | un
   return offsetMs === undefined ? firstOnClock(localMs, zone) : localMs - offsetMs;
 }
 
-/** Of a text that is no time, too. */
+/** Also returns true if the text is not a timestamp. */
 export function hasOffset(text: string): boolean {
   const written = readWritten(text.trim());
   return written === undefined || written.offsetMs !== undefined;
 }
 
-/** What is to be known of a time without an offset that the clock of a zone leaves out, or shows twice. */
+/** Returns a warning if a local time is skipped or repeated by a DST transition in `zone`. */
 export function oddTimeWarning(text: string, zone: ZoneTable): string | undefined {
   const { offsetMs, localMs } = readWritten(text.trim()) ?? {};
   if (localMs === undefined || offsetMs !== undefined) return undefined;
@@ -32,18 +33,20 @@ export function oddTimeWarning(text: string, zone: ZoneTable): string | undefine
   return isTwice ? `the clock of ${zone.zone} shows ${text.trim()} twice: the first time, ${meant}, counts` : undefined;
 }
 
-/** For times that have no zone of their own: without an offset they are those of UTC. */
+/** Parses a timestamp, assuming UTC if it has no offset. */
 export function readInstant(text: string): number | null | undefined {
   return readInstantIn(text, UTC);
 }
 
-/** The present time, and the zone of the clock that people look at. */
+/** The current time and the user's time zone. */
 export interface WallClock {
   readonly nowMs: number;
   readonly zone: ZoneTable;
 }
 
-/** `yesterday`, `today` or `tomorrow`: the first moment of that day on the clock, or a time of it, such as `tomorrow 12:00`. */
+/**
+ * Parses `yesterday`, `today` or `tomorrow` with an optional time, such as `tomorrow 12:00`. The default is midnight.
+ */
 export function readDay(text: string): ((clock: WallClock) => number) | undefined {
   const [, word = '', time = '00:00'] = /^(yesterday|today|tomorrow)(?:\s+(\d{1,2}:\d\d))?$/i.exec(text.trim()) ?? [];
   const timeMs = word === '' ? undefined : readInstant(`1970-01-01 ${time.padStart(5, '0')}`);
@@ -55,12 +58,12 @@ export function readDay(text: string): ((clock: WallClock) => number) | undefine
   };
 }
 
-/** RFC 3339 to the letter, as schedules are stored. */
+/** Parses strict RFC 3339, the form in which schedules are stored. */
 export function parseInstant(text: string): number | undefined {
   return RFC_3339.test(text) ? (readInstant(text) ?? undefined) : undefined;
 }
 
-/** RFC 3339 in UTC, without trailing zeros of the fraction, as Go. */
+/** Formats as RFC 3339 in UTC, without trailing zeros in the fraction, as Go does. */
 export function writeInstant(instantMs: number): string {
   const days = Math.floor(instantMs / DAY_MS);
   const { year, month, day } = dateOf(days);
@@ -70,7 +73,7 @@ export function writeInstant(instantMs: number): string {
   return `${padded(year, 4)}-${padded(month, 2)}-${padded(day, 2)}T${time.join(':')}${fraction}Z`;
 }
 
-/** What the clock of a zone shows, with its offset, which RFC 3339 has in minutes. */
+/** Formats as local time in `zone`. The offset is rounded to minutes, as RFC 3339 requires. */
 export function writeInstantIn(instantMs: number, zone: ZoneTable): string {
   const minutes = Math.round(offsetAt(zone, instantMs) / 60_000);
   const [hour, minute] = [Math.floor(Math.abs(minutes) / 60), Math.abs(minutes) % 60];
@@ -87,16 +90,15 @@ const DAY_MS = 86_400_000;
 const RFC_3339 = /^\d{4}-\d\d-\d\d[Tt]\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:[Zz]|[+-]\d\d:\d\d)$/;
 
 interface Written {
-  /** What the clock shows, as if it were that of UTC. */
+  /** The local time, read as if it were UTC. */
   readonly localMs: number;
-  /** Absent: none is written. */
   readonly offsetMs?: number;
 }
 
 const WRITTEN =
   /^(\d{4})[-/](\d\d)[-/](\d\d)(?:[Tt ](\d\d):(\d\d)(?::(\d\d)(\.\d{1,9})?)?)?(?: ?(?:([Zz]|UTC|GMT)|([+-])(\d\d):?(\d\d)))?$/;
 
-/** With dots the day comes first wherever people write so. */
+/** In dotted dates, the day always comes first. */
 const DOTTED = /^(\d{1,2})\.(\d{1,2})\.(\d{4})(?!\d)/;
 
 function readWritten(text: string): Written | undefined {
@@ -120,7 +122,7 @@ function readWritten(text: string): Written | undefined {
 type Six = [number, number, number, number, number, number];
 
 function firstOnClock(localMs: number, zone: ZoneTable): number {
-  // No clock is a whole day away from that of UTC.
+  // No UTC offset is as large as a day.
   for (let stretch = stretchAt(zone, localMs - DAY_MS); ; stretch += 1) {
     const atMs = localMs - stretchOffsetMs(zone, stretch);
     if (atMs < stretchEndMs(zone, stretch)) return Math.max(atMs, stretchStartMs(zone, stretch));

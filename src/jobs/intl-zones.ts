@@ -1,6 +1,6 @@
 /**
- * Zones from the data that Node carries (ICU). `Intl` answers only what the offset is at one instant, so a table is
- * found by asking every few days and bisecting where the answer changed: some 40 ms once for each zone.
+ * Time zones from Node's built-in ICU data. `Intl` only reports the offset at a given instant, so transitions are found
+ * by probing every few days and bisecting where the offset changes. This takes about 40 ms, once per zone.
  */
 import assert from 'node:assert/strict';
 import { FIRST_YEAR, LAST_YEAR } from './tzif.ts';
@@ -15,12 +15,12 @@ export function createIntlZones(): Zones {
   };
 }
 
-/** Builds each table once. `nameOf`: the one name of a zone, in whatever case and by whichever of its names it is asked for. */
+/** Caches zone tables. `nameOf` maps any alias or capitalisation of a zone to its canonical name. */
 export function keepingTables(
   nameOf: (zone: string) => string | undefined,
   build: (name: string) => ZoneTable | undefined,
 ): Zones['table'] {
-  // Filled by what jobs name; when it is full the oldest goes, and is built again when it is asked for.
+  // Bounded: when the cache is full, the oldest entry is evicted.
   const tables = new Map<string, ZoneTable>();
   return (zone) => {
     const known = tables.get(zone);
@@ -35,7 +35,7 @@ export function keepingTables(
   };
 }
 
-/** `Intl` lists these by names that the IANA data have replaced since, or not at all. */
+/** `Intl` lists these zones under obsolete names, or not at all. */
 const RENAMED: readonly string[] = [
   'UTC',
   'America/Argentina/Buenos_Aires',
@@ -47,10 +47,10 @@ const RENAMED: readonly string[] = [
 ];
 const ZONES_MAX = 1_024;
 const ZONE_LENGTH_MAX = 64;
-/** Later Nodes keep some of these names apart. */
+/** Newer Node versions treat some of these aliases as distinct zones. */
 const UTC_NAMES = /^(?:Etc\/)?(?:UTC|UCT|GMT|Zulu|Universal|Greenwich)$/i;
 const SECOND_MS = 1_000;
-/** Shorter than any stretch of constant offset in the data: the shortest is 7 days (Recife 2000, Gaza 2040). */
+/** Shorter than any period of constant offset in the data. The shortest is 7 days (Recife 2000, Gaza 2040). */
 const PROBE_MS = 6 * 86_400 * SECOND_MS;
 const FROM_MS = Date.UTC(FIRST_YEAR, 0, 1);
 const TO_MS = Date.UTC(LAST_YEAR + 1, 0, 1);
@@ -66,7 +66,7 @@ function keep(tables: Map<string, ZoneTable>, zone: string, table: ZoneTable): v
 }
 
 export function canonicalZone(zone: string): string | undefined {
-  // Later Nodes take offsets such as `+01:00` as well; a zone here is a name, on every Node.
+  // Newer Node versions also accept offsets such as `+01:00`. Accept only names, so that all versions agree.
   if (UTC_NAMES.test(zone)) return 'UTC';
   if (zone.length > ZONE_LENGTH_MAX || !/^[A-Za-z][A-Za-z0-9_+/-]*$/.test(zone)) return undefined;
   try {
@@ -93,7 +93,7 @@ function buildTable(zone: string): ZoneTable {
   return { zone, transitionsMs, offsetsMs };
 }
 
-/** The first whole second in (`beforeMs`, `sinceMs`] at which the offset is the new one. */
+/** Returns the first whole second in (`beforeMs`, `sinceMs`] that has the new offset. */
 function firstInstantOf(
   offset: number,
   beforeMs: number,

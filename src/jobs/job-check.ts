@@ -1,6 +1,6 @@
 /**
- * The rules that see a job as a whole, after its fields have been read one by one. All faults come at once, each with
- * the name that the field has in JSON.
+ * Validates a job as a whole, after its fields have been parsed individually. All errors are reported together, each
+ * under the field's JSON name.
  */
 import type { Fault } from '../base/errors.ts';
 import { MASK } from '../base/mask.ts';
@@ -28,27 +28,27 @@ import { isStartedByHandAlone, parentField, startsBy } from './starts-by.ts';
 import { checkTiming, type TimingContext, timingWarnings } from './timing.ts';
 
 export interface JobCheckContext extends TimingContext {
-  /** The executors that this cluster knows. */
+  /** The executors available in this cluster. */
   readonly executors: readonly string[];
-  /** Programs of the nodes whose options are known here. Default: none. */
+  /** Custom executors whose manifests are known. Default: none. */
   readonly programs?: ReadonlyMap<string, ExecutorKind>;
-  /** Live nodes that can execute; null where nobody knows them, and then nothing is said of them. */
+  /** The live nodes that can execute jobs. Null if unknown, which disables the placement warnings. */
   readonly nodes: readonly LiveNode[] | null;
-  /** The cluster's `default-targets`, for jobs that say nothing. */
+  /** The cluster setting `default-targets`. */
   readonly defaultTargets: number | 'all';
 }
 
 export interface LiveNode extends HasExecutors {
   readonly isServer: boolean;
-  /** As jobs select by them. */
+  /** Includes the built-in tags that jobs can select by. */
   readonly tags: Tags;
 }
 
 export interface JobCheck {
   readonly faults: readonly Fault[];
-  /** What an operator should not overlook, for `Carillon-Warning`; none where there are faults. */
+  /** Sent in `Carillon-Warning`. Empty if there are errors. */
   readonly warnings: readonly string[];
-  /** null where the schedule has a fault, and for a child, which has none. */
+  /** Null if the schedule is invalid, or if the job is triggered only by its parents. */
   readonly schedule: Schedule | null;
 }
 
@@ -97,7 +97,7 @@ function calendarWarnings(job: Job): readonly string[] {
     : ['calendars have no effect on a job without a schedule'];
 }
 
-/** They come from a file that was written with the token of a viewer, and would replace the secrets that the job has. */
+/** Rejects masked secrets. They come from a job exported with a viewer token, and would overwrite the real secrets. */
 function checkHidden({ executorConfig, env, processors, webhookSecret }: Job): Fault[] {
   const message = 'stands for a secret that the reader of this job may not see';
   return Object.entries({ executor_config: executorConfig, env, processors, webhook_secret: webhookSecret })
@@ -123,7 +123,7 @@ function checkNames(job: Job): Fault[] {
   return faults;
 }
 
-/** Fields that contradict each other, or what a cluster can do. */
+/** Rejects fields that conflict with each other or that the cluster cannot honour. */
 function checkPolicies(job: Job): Fault[] {
   const { executor, startWithinMs, catchUp, catchUpWithinMs, onLost, retry, memoryBytes } = job;
   const faults: Fault[] = [];
@@ -139,7 +139,7 @@ function checkPolicies(job: Job): Fault[] {
       ),
     );
   }
-  // The standard outcomes are those of a policy that says nothing of them.
+  // A policy with the default outcomes is assumed not to have set `retry.on`.
   const saysWhen = retry !== null && retry.on.join() !== STANDARD_RETRY.on.join();
   if (onLost === 'retry' && saysWhen && !retry.on.includes('lost')) {
     faults.push(fault('retry.on', retry.on, 'a list with lost, or on_lost: fail', 'contradicts on_lost: retry'));
@@ -178,14 +178,16 @@ function placementWarnings(
     const lack = matching.length === 0 ? tagged : `${able}${needsText(job.executor)}`;
     return [`no node that is alive now ${lack}: ${fate}`];
   }
-  // With one node there is nothing to overlook, nor where `all` is what the job says itself.
+  // No warning is needed with a single node, or if the job sets tags or `targets` explicitly.
   if (nodes.length < 2 || wanted.length > 0 || job.targets !== null || defaultTargets !== 'all') return [];
   const servers = nodes.filter(({ isServer }) => isServer).length;
   const known = servers === 0 ? '' : `, ${servers} of them servers`;
   return [`no tags: runs on all ${nodes.length} nodes${known}; set targets to 1 for one of them`];
 }
 
-/** In words, what the scheduler does: `completeRun` refuses runs by hand, and `startByOf` ends the wait of others. */
+/**
+ * Describes what the scheduler does without a node: it rejects manual runs, and other runs wait until their deadline.
+ */
 function fateWithoutNode(job: Job, schedule: Schedule | null): string {
   const hasNextTime = schedule?.type === 'cron' || schedule?.type === 'every';
   const wait = `wait until one comes${hasNextTime ? ', but a scheduled run is missed at the next nominal time' : ''}`;
@@ -210,11 +212,11 @@ interface OptionCheck {
   readonly warnings: readonly string[];
 }
 
-/** The check on a job's `executor_config`, by the readers that its executor reads it with. */
+/** Validates a job's `executor_config` with the same parser that its executor uses. */
 export function checkOptions(executor: string, config: ExecutorConfig, program?: ExecutorKind): OptionCheck {
   const read = program === undefined ? readOptions(executor, config) : readByTable(executor, program, config);
   if (read.type === 'faults') {
-    // A value that only the node will know is checked there.
+    // An option that refers to a secret can only be validated on the node.
     const isKnown = ({ field }: Fault): boolean => {
       const option = field.slice('executor_config.'.length);
       return (
@@ -223,12 +225,12 @@ export function checkOptions(executor: string, config: ExecutorConfig, program?:
     };
     return { faults: read.faults.filter(isKnown), warnings: [] };
   }
-  // The nodes know which options a program of theirs has.
+  // Only the nodes know the options of a custom executor.
   if (program === undefined && kindOf(executor) === undefined) return { faults: [], warnings: [] };
   return { faults: [], warnings: [...read.warnings, ...ignoredWarnings(executor, read.ignored)] };
 }
 
-/** Kept, as unknown fields of Dkron's later versions would be, but not in silence: most are slips. */
+/** Unknown options are kept, since a later Dkron version may define them, but most are typos and deserve a warning. */
 function ignoredWarnings(executor: string, { keys, unused }: IgnoredOptions): readonly string[] {
   if (keys.length === 0) return [];
   const shown = keys.slice(0, KEYS_SHOWN_MAX).map((key) => withNearestName(key.slice(0, KEY_CHARACTERS_MAX), unused));
@@ -239,7 +241,7 @@ function ignoredWarnings(executor: string, { keys, unused }: IgnoredOptions): re
 const KEYS_SHOWN_MAX = 10;
 const KEY_CHARACTERS_MAX = 60;
 
-/** A child has no nominal times, so nothing says on which day a time of day is meant. */
+/** A job triggered by its parents has no scheduled times, so a time-of-day deadline would have no date. */
 export function checkPromises(job: Job): readonly Fault[] {
   const { mustSucceedBy } = job;
   if (startsBy(job).isScheduled || typeof mustSucceedBy !== 'string') return [];

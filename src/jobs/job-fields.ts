@@ -1,10 +1,10 @@
 /**
- * The fields of a job, each written down once. From these tables come the type `Job`, what the doors read and write, what is
- * stored, the options of `carillon job put` and the table in the manual. A new field is one entry in the table that it fits, and the
- * code that does what it says.
+ * The definitions of all job fields. These tables generate the type `Job`, the API's JSON, the stored form, the flags
+ * of `carillon job put` and the table in the manual. To add a field, add one entry to the matching table and implement
+ * its behaviour.
  *
- * The order and the defaults are part of the format of rows, commands and frames: what is at its default is not written. So a new
- * field stands at the end of its table, and an old default never changes.
+ * Field order and defaults are part of the format of rows, commands and frames, because default values are omitted.
+ * Always append new fields to their table, and never change an existing default.
  */
 import { DKRON_FIELDS } from './dkron-fields.ts';
 import { type Field, field } from './field.ts';
@@ -14,7 +14,7 @@ import { START_FIELDS } from './start-fields.ts';
 
 export const JOB_FIELDS = { ...DKRON_FIELDS, ...RUN_FIELDS, ...START_FIELDS } as const;
 
-/** Not stored: the executor and its options are. */
+/** A shorthand that is expanded to `executor` and `executor_config`, and not stored itself. */
 const COMMAND = field({
   json: 'command',
   kind: text,
@@ -24,7 +24,7 @@ const COMMAND = field({
 });
 
 const { name, schedule, ...others } = JOB_FIELDS;
-/** What a document may have, in the order in which people are shown it. */
+/** All fields of a job document, in display order. */
 export const DOCUMENT_FIELDS = [
   name,
   schedule,
@@ -35,7 +35,7 @@ export const DOCUMENT_FIELDS = [
 type Fields = typeof JOB_FIELDS;
 type ValueOf<Entry> = Entry extends Field<infer Value, infer Default> ? Value | Default : never;
 
-/** A job as an operator declared it, normalised: defaults filled in, texts checked, times as numbers. */
+/** A normalised job definition: defaults filled in, strings validated, times converted to numbers. */
 export type Job = { readonly [Key in keyof Fields]: ValueOf<Fields[Key]> };
 
 type Written<Entry> =
@@ -46,7 +46,7 @@ type All<Union> = (Union extends unknown ? (one: Union) => void : never) extends
   ? Each
   : never;
 
-/** The same as JSON, by the names of the fields there. */
+/** A job in its JSON representation. */
 export type JobDocument = All<Written<Fields[keyof Fields]>>;
 
 export const JOB_DEFAULTS = Object.fromEntries(

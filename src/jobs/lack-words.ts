@@ -1,37 +1,37 @@
-/** Why a run waits, or nothing could run at a time: the nodes that it lacked, or the shared limits and the runs that hold them. */
+/** Explains why a run is waiting or was missed: which nodes were unavailable, or which limits were exhausted. */
 import type { LiveNode } from './job-check.ts';
 import { reasonWords, WAIT_WORDS } from './outcome-words.ts';
 import { matchesTags, parseTags, type Tags } from './placement.ts';
 import type { Lack } from './run.ts';
 
-/** What the leader noted of the nodes when it had no place for the run, and what says which tags were missing. */
+/** What the leader recorded when it could not place the run, plus the context needed to explain it. */
 export interface Lacking {
   readonly lack: Lack | undefined;
-  /** Of the job, with their counts. */
+  /** The job's tags, including their counts. */
   readonly tags: Tags | null;
-  /** Of the job. Absent: it is not known, and told like most. */
+  /** The job's executor. If absent, generic wording is used. */
   readonly executor?: string;
-  /** The only one that may run it. Absent: any that matches. */
+  /** The node that the run is pinned to, if any. */
   readonly node?: string;
-  /** Null: this server has not looked yet. */
+  /** Null if this server does not know the live nodes yet. */
   readonly nodes: readonly Pick<LiveNode, 'tags'>[] | null;
-  /** Shared limits that have too few free units for the job. Absent: nobody has looked. */
+  /** Concurrency limits with too few free units for the job. Absent if they were not checked. */
   readonly limits?: readonly FullLimit[];
-  /** What holds the run in the line: somebody has paused or disabled its job, or the job must not run now. Absent: nothing does. */
+  /** Set if the run is blocked because its job is paused, disabled or in a blackout. */
   readonly heldBy?: 'paused' | 'disabled' | 'blackout';
-  /** Other jobs that have not ended as the run needs it. Absent: it waits for none. */
+  /** Parent jobs that have not yet finished with the required outcome. */
   readonly parents?: readonly string[];
 }
 
 export interface FullLimit {
   readonly name: string;
-  /** Such as `100/minute`, where not the units are taken, but as many as may begin in that time have begun. Absent: the units are. */
+  /** Set (such as `100/minute`) if the rate limit is exhausted, rather than the units. */
   readonly rate?: string;
-  /** Runs that hold its units, as far as the reader may know of them. */
+  /** The runs that hold its units, limited to those that the caller may see. */
   readonly holders: readonly { readonly run: string; readonly job: string }[];
 }
 
-/** Behind "waits": what a pending run waits for. */
+/** Returns what a pending run is waiting for, as a phrase to follow "waits". */
 export function waitWords(reason: string, lacking: Lacking): string {
   const { limits = [], heldBy, parents = [], node, lack } = lacking;
   if (heldBy !== undefined) return WAIT_WORDS[heldBy];
@@ -53,7 +53,7 @@ function limitWords({ name, rate, holders }: FullLimit): string {
   return `for units of the limit ${name}, held by ${[...shown, ...more].join(' and ')}`;
 }
 
-/** Of a time that was missed or skipped, or of a run that nothing could start. */
+/** Explains a missed or skipped scheduled time, or a run that could not start. */
 export function missWords(reason: string, lacking: Lacking): string {
   const { matching = 1, incapable } = lacking.lack ?? {};
   if (matching === 0 && reason === 'no-target') return missingTags(lacking);
@@ -66,7 +66,7 @@ export function missWords(reason: string, lacking: Lacking): string {
   return `${reasonWords(reason)}${lackWords(lacking)}`;
 }
 
-/** Behind what a run waits for, or has waited for. */
+/** Returns a suffix that explains why no node was available, or ''. */
 export function lackWords(lacking: Lacking): string {
   if (lacking.lack === undefined) return '';
   const { matching, full, drained, incapable = 0 } = lacking.lack;
@@ -87,7 +87,7 @@ function noExecutor({ executor }: Lacking): string {
   return 'no node that was there had the executor of the job';
 }
 
-/** Of several tags those that no node has now, if there are such: the others are not to blame. */
+/** Lists only the tags that no node currently has, if there are any; otherwise all required tags. */
 function missingTags({ tags, nodes }: Lacking): string {
   const parsed = parseTags(tags);
   const wanted = parsed.type === 'tags' ? Object.entries(parsed.conditions) : [];

@@ -1,4 +1,4 @@
-/** When a schedule ends that may start only so many more runs (`max_runs`). */
+/** Finds the end of a schedule that is limited by `max_runs`. */
 import type { FireSource } from './catch-up.ts';
 import { countInstants } from './next.ts';
 import { stretchesOf } from './timeline.ts';
@@ -6,11 +6,11 @@ import { stretchesOf } from './timeline.ts';
 interface Left {
   readonly fromMs: number;
   readonly toMs: number;
-  /** After `fromMs`; may be infinite. */
+  /** The number of runs still allowed after `fromMs`; may be infinite. */
   readonly runs: number;
 }
 
-/** No nominal time after it starts a run; `toMs` at most. Counts some forty times, however many runs there are. */
+/** Returns the time (at most `toMs`) at which `max_runs` ends the schedule. Bisects, so it counts about 40 times. */
 export function lastRunMs(source: FireSource, { fromMs, toMs, runs }: Left): number {
   const isEnough = (untilMs: number) => countRuns(source, fromMs, untilMs) <= runs;
   if (runs === Number.POSITIVE_INFINITY || toMs <= fromMs || isEnough(toMs)) return toMs;

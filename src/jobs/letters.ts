@@ -1,9 +1,10 @@
 /**
- * The letters of names: lower case, or of an alphabet without case. The list is that of Unicode 17. `\p{…}` of a regular expression
- * knows the Unicode of the Node at hand, and servers on different Nodes would disagree about a name in the log.
+ * The characters allowed in names. Job names may use lower-case letters and scripts without case, as of Unicode 17. The
+ * list is embedded because `\p{…}` depends on the Node version, and servers must agree on whether a logged name is
+ * valid.
  */
 
-/** Whether each character is such a letter, an ASCII digit, `_` or `-`. */
+/** Whether the text consists only of those letters, ASCII digits, `_` and `-`. */
 export function isNameText(text: string): boolean {
   if (ASCII.test(text)) return true;
   known ??= new RegExp(`^[a-z0-9_${letters()}-]+$`, 'u');
@@ -11,10 +12,10 @@ export function isNameText(text: string): boolean {
 }
 
 const ASCII = /^[a-z0-9_-]+$/;
-/** Made for the first name that needs it. */
+/** Built lazily, for the first non-ASCII name. */
 let known: RegExp | undefined;
 
-/** As ranges within a class of a regular expression. */
+/** Expands `RANGES` into the contents of a regular expression character class. */
 function letters(): string {
   let last = 0x7f;
   let ranges = '';
@@ -31,8 +32,8 @@ function letters(): string {
 }
 
 /**
- * `gap+more*times`, base 36: the next range begins `gap` after the end of the last one, and has `more` letters beside its first;
- * `times` such ranges follow one another.
+ * Delta-encoded ranges, `gap+more*times` in base 36: a range starts `gap` after the end of the previous one and has
+ * `more` letters after its first. `times` repeats the entry.
  */
 const RANGES = [
   '17 b 5 11+n 2+7 2*r 2+1 2*7 2+1 2*n 3 2 2+2 3 2 3 4+1 5 3 4+2 3*2 2*2 3 2+1 2 3 4 2 3+2 2+6 3*3 2*7 2+1 2*8 2+1',

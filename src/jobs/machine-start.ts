@@ -1,12 +1,14 @@
-/** Which start of its machine a node lives in. */
+/** Identifies the current boot of a node's machine, for `@reboot` jobs. */
 export interface MachineStart {
-  /** The same until the machine starts again. */
+  /** Stays the same until the machine reboots. */
   readonly boot: string;
-  /** The node starts for the first time since then, as far as its directory says. */
+  /** Whether this is the node's first start since that boot, according to its data directory. */
   readonly isNew: boolean;
 }
 
-/** Whether jobs with `@reboot` run on the node now. `known`: as the cluster has heard of it last; it forgets nodes that are long gone. */
+/**
+ * Whether `@reboot` jobs should run now. `known` is the cluster's last record, which is dropped for long-gone nodes.
+ */
 export function hasMachineStarted(now: MachineStart | undefined, known: MachineStart | undefined): boolean {
   if (now === undefined) return false;
   return known === undefined ? now.isNew : known.boot !== now.boot;

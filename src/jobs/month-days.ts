@@ -1,32 +1,32 @@
 /**
- * The days of a month that fit a cron line. Some days lie elsewhere in each month: the last day, the weekday nearest to
- * the 15th, the second Friday.
+ * The parsed form of a cron expression, and the days of a month that match it. These include relative days such as the
+ * last day, the weekday nearest to the 15th, or the second Friday.
  */
 import { bitsBelow } from './bits.ts';
 import { dayNumberOf, daysInMonth, weekdayOf } from './civil-date.ts';
 import type { CronLine } from './cron-text.ts';
 
-/** `L`, `L-3`, `LW`, `15W` in the days of the month; `5L`, `5#3` in the weekdays. */
+/** A relative day: `L`, `L-3`, `LW` or `15W` in the day-of-month field; `5L` or `5#3` in the day-of-week field. */
 export interface MovingDay {
-  /** Counted from 1; negative numbers count from the end of the month, where -1 is the last. */
+  /** One-based. Negative numbers count from the end of the month, so -1 is the last. */
   readonly nth: number;
-  /** Counts these weekdays only (0 is Sunday). null: all days count. */
+  /** Count only this weekday (0 is Sunday), or all days if null. */
   readonly weekday: number | null;
-  /** `W`: the nearest day from Monday to Friday within the month stands for the day. */
+  /** `W`: use the nearest day from Monday to Friday within the same month. */
   readonly isNearest: boolean;
 }
 
-/** Bit n: day n + 1. */
+/** Returns a set of days in the month: bit n is day n + 1. */
 export type MonthDays = (year: number, month: number) => number;
 
-/** Bit n: day n + 1. */
+/** Returns the matching days of a month: bit n is day n + 1. */
 export function fittingDays(line: CronLine, year: number, month: number): number {
   if (line.days !== undefined) return line.days(year, month);
   if (((line.months >>> month) & 1) === 0 || line.years?.includes(year) === false) return 0;
   const firstWeekday = weekdayOf(dayNumberOf(year, month));
   const length = daysInMonth(year, month);
   const weekdays = line.weekdays;
-  // The week as it lies from the first of the month on, then five times over.
+  // Rotate the week to start on the first of the month, then repeat it five times.
   const week = ((weekdays >>> firstWeekday) | (weekdays << (7 - firstWeekday))) & 0x7f;
   let byWeekday = week | (week << 7) | (week << 14) | (week << 21) | (week << 28);
   let byDay = line.daysOfMonth;
@@ -36,7 +36,7 @@ export function fittingDays(line: CronLine, year: number, month: number): number
   return bitsBelow(days & 0x7fffffff, length);
 }
 
-/** 0 in a month without such a day. */
+/** Returns 0 if the month has no such day. */
 function bitOf({ nth, weekday, isNearest }: MovingDay, firstWeekday: number, length: number): number {
   const step = weekday === null ? 1 : 7;
   const first = weekday === null ? 1 : 1 + ((weekday - firstWeekday + 7) % 7);

@@ -1,7 +1,7 @@
-/** How Quartz and its kin write days that lie elsewhere in each month. Weekday numbers are those of cron: 5 is Friday. */
+/** Quartz's syntax for relative days. Weekdays are numbered as in cron: 5 is Friday. */
 import type { MovingDay } from './month-days.ts';
 
-/** `L`, `L-3`, `LW`, `L-3W` and `15W`. Undefined: the item is something else, or there is no such day. */
+/** Parses Quartz's `L`, `L-3`, `LW`, `L-3W` and `15W`. Returns undefined for any other item or an impossible day. */
 export function readMovingDay(item: string): MovingDay | undefined {
   const [found, before = '0', day, nearest = ''] = /^(?:L(?:-(\d{1,2}))?|(\d{1,2})(?=W))(W?)$/i.exec(item) ?? [];
   const nth = day === undefined ? -1 - Number(before) : Number(day);
@@ -9,7 +9,7 @@ export function readMovingDay(item: string): MovingDay | undefined {
   return { nth, weekday: null, isNearest: nearest !== '' };
 }
 
-/** `5L`, `fri#L`, `5#3`. */
+/** Parses `5L`, `fri#L` and `5#3`. Weekdays are numbered as in cron, not as in Quartz: 5 is Friday. */
 export function readMovingWeekday(item: string, read: (day: string) => number | undefined): MovingDay | undefined {
   const [, day = '', nth = 'L'] = /^(\w+?)(?:#([1-5L])|L)$/i.exec(item) ?? [];
   const weekday = read(day);
@@ -23,7 +23,7 @@ export function textOfMovingDay({ nth, weekday, isNearest }: MovingDay): string 
   return `${day}${isNearest ? 'W' : ''}`;
 }
 
-/** Each day once, in one order for every way to write the list. */
+/** Removes duplicates and sorts, so that equivalent lists have the same canonical form. */
 export function distinctDays(days: readonly MovingDay[]): readonly MovingDay[] {
   const ordered: MovingDay[] = [];
   for (const day of days) {

@@ -1,11 +1,10 @@
-/** The field `nats_subjects` of a job: subjects of NATS whose messages start the job. */
+/** The job field `nats_subjects`: NATS subjects whose messages trigger the job. */
 import { list } from './field-kinds.ts';
 
-/** Of one job. */
 const SUBJECTS_MAX = 20;
 const LENGTH_MAX = 255;
 const ALLOWED = `1 to ${SUBJECTS_MAX} subjects of NATS, such as "orders.created, orders.*.paid, mail.>"`;
-/** Of the servers among themselves, of their API, and of NATS. */
+/** Prefixes reserved for cluster traffic, the API and NATS itself. */
 const OWN = /^(carillon|_INBOX|_R_|\$.*)$/i;
 
 export const natsSubjects = list({
@@ -34,7 +33,7 @@ function isSubject(text: string): boolean {
   return text.length <= LENGTH_MAX && /^[^\s.*>]+(\.([^\s.*>]+|\*))*(\.>)?$/.test(text.replace(/^[*>](?=\.|$)/, 'x'));
 }
 
-/** Whether some message has a subject that fits both. */
+/** Whether any subject matches both patterns. */
 function doMeet(left: string, right: string): boolean {
   const [words, others] = [left.split('.'), right.split('.')];
   for (let place = 0; ; place += 1) {

@@ -1,12 +1,12 @@
 /**
- * Which instants a schedule names. Cron lines name an instant if, and only if, the wall clock of their zone then fits
- * one of them: times in a gap do not exist, times in a repeated hour come twice. So a zone is walked stretch by stretch;
- * within one, local time is the instant plus a constant. A job can have another rule for gaps and repeated hours:
+ * Computes the instants at which a schedule fires. By default, a cron expression fires exactly when the local time in
+ * its zone matches: times in a DST gap are skipped, and times in a repeated hour fire twice. The search walks the
+ * zone's periods of constant UTC offset. A job can override both DST rules:
  *
- *   missing: 'next'    the first instant after a gap stands for all times of the lines that lie in the gap
- *   repeated: 'once'   instants whose local time the stretch before has shown are left out
+ *   missing: 'next'    all times in a gap fire once, at the first instant after it
+ *   repeated: 'once'   a repeated local time fires only at its first occurrence
  *
- * Everything is a function of schedule and context: where the asking starts makes no difference.
+ * Results depend only on the schedule and its context, never on where a search starts.
  */
 import { unreachable } from '../base/errors.ts';
 import type { Schedule } from './schedule.ts';
@@ -14,15 +14,15 @@ import { type CronLines, countWallSeconds, nextWallSecond, previousWallSecond } 
 import { stretchAt, stretchEndMs, stretchOffsetMs, stretchStartMs, type ZoneTable } from './zone.ts';
 
 export interface ScheduleContext {
-  /** Of the schedule's prefix, else of the job, else of the cluster. */
+  /** From the schedule's `TZ=` prefix, else from the job, else the cluster default. */
   readonly zone: ZoneTable;
-  /** Where `@every` counts from, a whole second. */
+  /** The origin of `@every` intervals; a whole second. */
   readonly anchorMs: number;
-  /** Default: `STANDARD_RULE`. */
+  /** Default: skip missing times, and fire repeated times twice. */
   readonly clockChange?: ClockRule;
 }
 
-/** What becomes of the times of cron lines where the clock is set forward, and where it is set back. */
+/** How cron expressions treat local times that a DST transition skips or repeats. */
 export interface ClockRule {
   readonly missing: 'skip' | 'next';
   readonly repeated: 'twice' | 'once';
@@ -32,14 +32,14 @@ export const STANDARD_RULE: ClockRule = { missing: 'skip', repeated: 'twice' };
 
 export interface InstantCount {
   readonly count: number;
-  /** null when there are none. */
+  /** Null if the count is 0. */
   readonly firstMs: number | null;
   readonly lastMs: number | null;
 }
 
 /**
- * The first instant strictly after one; null when there is none, or none within the next 100 years (a line that fits
- * any date at all fits one at least every 40 years, such as a 29 February that is a Monday).
+ * Returns the first scheduled time strictly after `afterMs`, or null if there is none within 100 years. Without a year
+ * field, an expression that matches any date does so at least every 40 years (such as 29 February on a Monday).
  */
 export function nextInstant(schedule: Schedule, context: ScheduleContext, afterMs: number): number | null {
   switch (schedule.type) {
@@ -58,7 +58,7 @@ export function nextInstant(schedule: Schedule, context: ScheduleContext, afterM
   }
 }
 
-/** The last instant at or before one; null when there is none, or none within the 100 years before. */
+/** Returns the last scheduled time at or before `untilMs`, or null if there is none in the preceding 100 years. */
 export function previousInstant(schedule: Schedule, context: ScheduleContext, untilMs: number): number | null {
   switch (schedule.type) {
     case 'manual':
@@ -77,8 +77,7 @@ export function previousInstant(schedule: Schedule, context: ScheduleContext, un
 }
 
 /**
- * The instants in (from, to]. Costs a step for each month and each change of offset, however many instants there are,
- * so no limit is needed.
+ * Counts the scheduled times in (from, to]. Takes one step per month and offset change, however many times there are.
  */
 export function countInstants(
   schedule: Schedule,
@@ -143,7 +142,7 @@ function countOfLines(lines: CronLines, context: ScheduleContext, fromMs: number
     const limitMs = Math.min(endMs, behindMs);
     const first = (Math.max(atMs, shownMs) + offsetMs) / 1_000;
     count += countWallSeconds(lines, first, (limitMs + offsetMs) / 1_000);
-    // Counted already if a line names the instant by itself.
+    // If an expression matches the instant directly, it has been counted already.
     if (atMs <= startMs && standsForGap(lines, context, index) && nextWallSecond(lines, first, first + 1) === null)
       count += 1;
     atMs = endMs;
@@ -151,7 +150,7 @@ function countOfLines(lines: CronLines, context: ScheduleContext, fromMs: number
   return count;
 }
 
-/** `shownMs`: the first instant whose times count. Later than the start if the clock shows times again that are to count once. */
+/** `shownMs` is the period's first instant that may fire. It is after `startMs` if repeated times fire only once. */
 function stretchOf({ zone, clockChange = STANDARD_RULE }: ScheduleContext, index: number) {
   const offsetMs = stretchOffsetMs(zone, index);
   const startMs = stretchStartMs(zone, index);
@@ -159,7 +158,7 @@ function stretchOf({ zone, clockChange = STANDARD_RULE }: ScheduleContext, index
   return { offsetMs, startMs, shownMs: startMs + Math.max(0, repeatedMs), endMs: stretchEndMs(zone, index) };
 }
 
-/** Whether the stretch begins behind a gap that has times of a line, and its first instant stands for them. */
+/** Whether the period's first instant fires on behalf of scheduled times in the DST gap before it. */
 function standsForGap(
   lines: CronLines,
   { zone, clockChange = STANDARD_RULE }: ScheduleContext,
@@ -171,7 +170,7 @@ function standsForGap(
   return beforeMs < afterMs && nextWallSecond(lines, beforeMs / 1_000, afterMs / 1_000) !== null;
 }
 
-/** The first whole second strictly after an instant. */
+/** Returns the first whole second strictly after an instant. */
 function secondAfter(instantMs: number): number {
   return Math.floor(instantMs / 1_000) * 1_000 + 1_000;
 }

@@ -1,40 +1,40 @@
 import type { Job } from './job.ts';
 
-/** A node tells which executors it has, and gets work for these only. */
+/** Each node advertises its executors, and is only assigned work for those. */
 export interface HasExecutors {
-  /** Absent: its build is older than feature level 7, and says nothing. */
+  /** Absent for nodes below feature level 7. */
   readonly executors?: readonly string[];
 }
 
-/** Those of all builds. */
+/** The executors that every version supports. */
 const FIRST_EXECUTORS: readonly string[] = ['shell', 'http', 'function'];
 
 export function executorsOf({ executors = FIRST_EXECUTORS }: HasExecutors): readonly string[] {
   return executors;
 }
 
-/** Those that jobs can name: a worker has one for each of its jobs instead. */
+/** The executors that a job can specify. Excludes the per-job entries that workers advertise. */
 export function nameableExecutors(node: HasExecutors): readonly string[] {
   return executorsOf(node).filter((executor) => !executor.startsWith(workFor('')));
 }
 
-/** Empty for a node that is no worker. */
+/** Empty if the node is not a worker. */
 export function jobsOfWorker(node: HasExecutors): readonly string[] {
   const prefix = workFor('');
   return executorsOf(node).flatMap((executor) => (executor.startsWith(prefix) ? [executor.slice(prefix.length)] : []));
 }
 
-/** For lists of nodes, where the others say nothing. */
+/** Omits the baseline executors, which are not worth showing in node lists. */
 export function moreExecutors(executors: readonly string[]): readonly string[] {
   return executors.filter((executor) => !FIRST_EXECUTORS.includes(executor));
 }
 
-/** Which one of a node's executors does the work of a job: a worker does that of the jobs that it has named. */
+/** Whether the node can execute the job. A worker only executes the jobs that it has registered for. */
 export function hasExecutor(node: HasExecutors, { executor, name }: Pick<Job, 'executor' | 'name'>): boolean {
   return executorsOf(node).includes(executor === 'worker' ? workFor(name) : executor);
 }
 
-/** As nodes name it among their executors. */
+/** The executor name that a worker advertises for a job. */
 export function workFor(job: string): string {
   return `worker ${job}`;
 }

@@ -1,16 +1,16 @@
-/** The field `notify` of a job: what is told of it, and to whom, beside the rules of the servers. */
+/** The job field `notify`: which events to report and to whom, in addition to the servers' notification rules. */
 import { receiversIn } from './addresses.ts';
 import { count, duration, type Kind, names, objectOf, orText, words } from './field-kinds.ts';
 import { HAPPENINGS, type Happening } from './happening.ts';
 
 export interface Notify {
-  /** Absent: what goes wrong, and its end. */
+  /** Default: problems and recoveries. */
   readonly on?: readonly Happening[];
-  /** Receivers in the servers' file of rules, and mail addresses. Absent: the owner's address. */
+  /** Channels from the servers' rules file, and email addresses. Default: the owner's address. */
   readonly to?: readonly string[];
-  /** People are told of failures from this one in a row on. Absent: 1. */
+  /** Notify people only after this many consecutive failures. Default: 1. */
   readonly after?: number;
-  /** A run that takes longer is `slow`. Absent: longer than usual. */
+  /** A run that takes longer is reported as `slow`. By default, the threshold is derived from recent runs. */
   readonly slowerThanMs?: number;
 }
 
@@ -20,7 +20,7 @@ const RECEIVERS = `a list of 1 to ${RECEIVERS_MAX} names or mail addresses`;
 
 const parts = objectOf({
   on: words(...(Object.keys(HAPPENINGS) as Happening[])),
-  // Mail addresses are stored without the names of their owners.
+  // Email addresses are stored without display names.
   to: names(receiversIn, RECEIVERS_MAX, RECEIVERS, true),
   after: orText(count(1, FAILURES_MAX)),
   slower_than: duration(),

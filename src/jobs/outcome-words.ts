@@ -1,8 +1,8 @@
-/** Outcomes as people say them, for answers, the command line and the web page. */
+/** Human-readable descriptions of outcomes, shared by the API, the command line and the web UI. */
 import { BLACKOUT, NODE_STOPPED } from './execution.ts';
 import type { FireReason } from './fire.ts';
 
-/** Why a nominal time did not run; `it` is the job. */
+/** Why a scheduled time did not run. */
 export const FIRE_WORDS: Readonly<Record<FireReason, string>> = {
   '': 'nobody noted why',
   overlap: 'another run of the job was open, and its concurrency does not let two run at once',
@@ -21,7 +21,7 @@ export const FIRE_WORDS: Readonly<Record<FireReason, string>> = {
   shed: 'too many runs were waiting already, or the disks were nearly full',
 };
 
-/** What a pending run waits for, by its reason. Without one it waits for a node with a free slot. */
+/** What a pending run is waiting for, by reason. A run without a reason is waiting for a free slot. */
 export const WAIT_WORDS = {
   overlap: 'for the other runs of the job to end',
   limit: 'for a limit that it shares with other runs',
@@ -30,7 +30,7 @@ export const WAIT_WORDS = {
   blackout: 'for the end of a blackout, in which its job must not run',
 } as const;
 
-/** Behind "after each success of" the parent: why it starts no child now, by its status. */
+/** Suffixes for "after each success of <parent>" that explain, by the parent's status, why it triggers no child. */
 export const PARENT_WORDS: Readonly<Record<string, string>> = {
   missing: ', and there is no such job',
   disabled: ', which is disabled',
@@ -38,16 +38,16 @@ export const PARENT_WORDS: Readonly<Record<string, string>> = {
   partially_failed: ', whose last run failed on some nodes',
 };
 
-/** An attempt as answers of the API have it. */
+/** The outcome of an attempt, as it appears in API responses. */
 export interface Ending {
-  /** Null while the attempt is open. */
+  /** Null while the attempt is active. */
   readonly outcome: string | null;
   readonly reason: string;
   readonly exit_code: number | null;
   readonly signal: string | null;
 }
 
-/** The attempt that says why a run failed: the last one of the first node on which the run did not succeed. */
+/** Returns the attempt that explains a failed run: the last one on the first node where the run did not succeed. */
 export function tellingAttempt<Attempt extends { readonly attempt: number }>(
   attempts: readonly Attempt[],
   outcomeOf: (attempt: Attempt) => string | null,
@@ -55,7 +55,7 @@ export function tellingAttempt<Attempt extends { readonly attempt: number }>(
   return attempts.find((one, at) => outcomeOf(one) !== 'succeeded' && (attempts[at + 1]?.attempt ?? 1) === 1);
 }
 
-/** How an attempt ended, such as `exit code 3`. */
+/** Describes how an attempt ended, such as `exit code 3`. */
 export function endingWords({ outcome, exit_code: code, signal, reason }: Ending): string {
   if (reason === NODE_STOPPED) return 'its node stopped';
   if (reason === BLACKOUT) return 'was ended, since its job must not run then (blackout)';
@@ -73,7 +73,7 @@ export function endingWords({ outcome, exit_code: code, signal, reason }: Ending
     case 'refused':
       return `was refused by the node${reason === '' ? '' : `: ${reason}`}`;
     default:
-      // What Carillon knows of the cause says more than the exit.
+      // A specific reason is more informative than the exit status.
       if (reason !== '' && !/^(?:exit status|signal) /.test(reason)) return reason;
       if (signal !== null) return `ended by ${signal}`;
       if (code !== null && code !== 0) return `exit code ${code}`;
@@ -81,24 +81,24 @@ export function endingWords({ outcome, exit_code: code, signal, reason }: Ending
   }
 }
 
-/** Only work that lives elsewhere can be lost while its node lives; its executor says how. */
+/** Remote work can be lost while its node is alive. The executor then gives a reason that starts with "its". */
 export function hasLostNode(reason: string): boolean {
   return !reason.startsWith('its ');
 }
 
-/** What keeps an attempt open after its first process has ended. */
+/** Describes the process that keeps an attempt running after its main process has exited. */
 export function holderWords({ name, pid }: { readonly name: string; readonly pid: number | null }): string {
   const holder = pid === null ? 'another process, which has left the run,' : `${name} (process ${pid})`;
   return `its first process has ended, but ${holder} still holds its output open`;
 }
 
-/** Nodes that a run on all nodes was not given to: their number, and the names of the first. */
+/** Describes the nodes that a run on all nodes skipped. `nodes` may list only the first few of `count`. */
 export function leftOutWords({ nodes, count }: { readonly nodes: readonly string[]; readonly count: number }): string {
   const others = count > nodes.length ? ` and ${count - nodes.length} more` : '';
   return `left out, since an earlier run went on there: ${nodes.join(', ')}${others}`;
 }
 
-/** The reason of a run or a nominal time; one that is not in the table is a sentence already. */
+/** Describes the reason of a run or a fire. A reason that is not a known code is already a sentence. */
 export function reasonWords(reason: string): string {
   return Object.hasOwn(FIRE_WORDS, reason) ? FIRE_WORDS[reason as FireReason] : reason;
 }

@@ -1,11 +1,11 @@
-/** The parents of jobs as documents have them, before a check has read these. */
+/** Reads, describes and sorts by the dependencies in job documents, which need not have been validated yet. */
 import { after } from './after-jobs.ts';
 import type { Json } from './field-kinds.ts';
 import { type StartsBy, startsBy } from './starts-by.ts';
 
 type Document = Readonly<Record<string, unknown>>;
 
-/** What starts a job as a document: what is no name there is for the checks to refuse. */
+/** Returns a document's triggers. Invalid values are ignored here; validation rejects them later. */
 export function documentStartsBy(document: Document): StartsBy {
   const { parent_job: parent, after: named = null, after_any: afterAny, schedule } = document;
   return startsBy({
@@ -20,21 +20,21 @@ export function parentsIn(document: Document): readonly string[] {
   return documentStartsBy(document).parents;
 }
 
-/** For lists: the schedule, other jobs, or both, such as `30 8 * * *, after extract and load`. Empty: only people start the job. */
+/** Summarises a job's triggers for lists, such as `30 8 * * *, after extract and load`. Empty if there are none. */
 export function startText(document: Document): string {
   const { isScheduled } = documentStartsBy(document);
   const schedule = isScheduled && typeof document['schedule'] === 'string' ? document['schedule'] : '';
   return [schedule, afterText(document)].filter((text) => text !== '').join(', ');
 }
 
-/** Such as `after extract and load`, or `after extract failed or load failed`. */
+/** Returns a phrase such as `after extract and load` or `after extract failed or load failed`. */
 export function afterText(document: Document): string {
   const { parents, ends, isOneEnough } = documentStartsBy(document);
   const words = parents.map((name, place) => (ends[place] === 'succeeded' ? name : `${name} ${ends[place]}`));
   return words.length === 0 ? '' : `after ${words.join(isOneEnough ? ' or ' : ' and ')}`;
 }
 
-/** Jobs in an order in which they can be stored: a child is refused while a parent is not there. Of a ring the state refuses each. */
+/** Sorts jobs topologically, because a child is rejected until its parents exist. The state machine rejects cycles. */
 export function parentsFirst<Document extends Readonly<Record<string, unknown>>>(
   documents: readonly Document[],
 ): readonly Document[] {

@@ -1,4 +1,4 @@
-/** Jobs that are held back. What was to run meanwhile is skipped; runs by hand still work. */
+/** Job pauses. Scheduled times during a pause are skipped, but manual runs still start. */
 
 import type { Signed } from './caller.ts';
 import { parseDuration } from './duration.ts';
@@ -8,22 +8,21 @@ import { nextInstant } from './next.ts';
 import { parseSchedule } from './schedule.ts';
 import type { ZoneTable } from './zone.ts';
 
-/** `by`: who paused. */
 export interface Pause extends Signed {
   readonly sinceMs: number;
-  /** The first nominal time that runs again is at it or later; null: nobody has said so yet. */
+  /** Scheduled times at or after this instant run again. Null if the pause is indefinite. */
   readonly untilMs: number | null;
   readonly reason: string;
 }
 
 export type Label = readonly [name: string, value: string];
 
-/** Of all jobs that have the label, also of those that are put later; null: of all jobs. */
+/** Pauses every job with the label, including jobs created later. A null label pauses all jobs. */
 export interface SharedPause extends Pause {
   readonly label: Label | null;
 }
 
-/** Those that count for a job: its own, and what it shares. */
+/** Returns the pauses that apply to a job: its own, and the shared ones that match it. */
 export function pausesOf(
   { metadata }: Pick<Job, 'metadata'>,
   own: Pause | null,
@@ -38,8 +37,8 @@ export function isOver({ untilMs }: Pause, nowMs: number): boolean {
 }
 
 /**
- * Up to then nothing runs by its schedule, in ms; below all times where there is no pause. Where one has ended, what it has held back
- * and nobody has decided yet is skipped all the same.
+ * Returns the last paused millisecond, or -Infinity without a pause. A pause that has ended still counts, so that its
+ * undecided scheduled times are skipped.
  */
 export function heldUntilMs(pauses: readonly Pause[]): number {
   return Math.max(
@@ -48,16 +47,17 @@ export function heldUntilMs(pauses: readonly Pause[]): number {
   );
 }
 
-/** When something is over, as people say it. */
 export const UNTIL = 'a time to come, such as 2h, 06:00, Monday 06:00, tomorrow 12:00 or 2026-12-24 18:00';
 
-/** In ms; undefined where it cannot be read, or is over already. */
+/** Parses a future time. Returns undefined if the text is invalid or the time has passed. */
 export function readUntil(text: string, nowMs: number, zone: ZoneTable): number | undefined {
   const untilMs = readEnd(text, { nowMs, zone });
   return untilMs !== undefined && untilMs > nowMs ? untilMs : undefined;
 }
 
-/** In ms, perhaps past; undefined where it cannot be read. A time of day is the next one that the clocks of `zone` show. */
+/**
+ * Parses a time, which may be past, or returns undefined. A time of day means its next occurrence in the clock's zone.
+ */
 export function readEnd(text: string, clock: WallClock): number | undefined {
   const { nowMs, zone } = clock;
   return (

@@ -50,7 +50,7 @@ export function runDays(scheduled: MonthDays, { calendars, direction, pins }: Da
   return (year, month) => own.reduce((days, [, day]) => days | bitOf(day, year, month), moved(year, month));
 }
 
-/** 0 if the day is in another month. */
+/** Returns 0 if the day is in another month. */
 function bitOf(day: number, year: number, month: number): number {
   const index = day - dayNumberOf(year, month);
   return index >= 0 && index < daysInMonth(year, month) ? 1 << index : 0;

@@ -1,4 +1,4 @@
-/** Which nodes a job means, and how many of them: by its tags, their counts and `targets`. */
+/** Selects the nodes for a run, based on the job's tags, their counts and `targets`. */
 import type { Fault } from '../base/errors.ts';
 import type { Random } from '../base/random.ts';
 import type { Job } from './job.ts';
@@ -8,9 +8,9 @@ export type Tags = Readonly<Record<string, string>>;
 
 export interface ParsedTags {
   readonly type: 'tags';
-  /** Without their counts; a node must carry all of them. */
+  /** The tags without their counts. A node must match all of them. */
   readonly conditions: Tags;
-  /** The smallest of the counts, null where there is none. */
+  /** The smallest count, or null if no tag has one. */
   readonly count: number | null;
 }
 
@@ -18,17 +18,17 @@ export interface PlacementNode {
   readonly nodeId: string;
   readonly name: string;
   readonly tags: Tags;
-  /** All slots it has; a node with none takes no work ever and so is no candidate. */
+  /** Total slots. A node with none is never a candidate. */
   readonly slots: number;
   readonly freeSlots: number;
   readonly isLive: boolean;
-  /** A new leader has not heard it yet, and may do so any moment. */
+  /** A new leader has not heard from the node yet, but may at any moment. */
   readonly isAwaited: boolean;
 }
 
 export const COUNT_MAX = 1_000;
 
-/** A value may end in `:<count>`. Dkron runs a job with a count that is no number nowhere; here it is a fault. */
+/** A value may end in `:<count>`. A non-numeric count is an error, whereas Dkron runs such a job nowhere. */
 export function parseTags(tags: Job['tags']): ParsedTags | { readonly type: 'fault'; readonly fault: Fault } {
   const conditions: [string, string][] = [];
   let count: number | null = null;
@@ -58,10 +58,7 @@ export function parseTags(tags: Job['tags']): ParsedTags | { readonly type: 'fau
   return { type: 'tags', conditions: Object.fromEntries(conditions), count };
 }
 
-/**
- * The tags of a node as members show them and as jobs select by them: those that it was started with, and two that
- * every node has, which win over others of that name.
- */
+/** Returns a node's configured tags plus the built-in `server` and `version`, which take precedence. */
 export function tagsOfNode(node: { readonly tags: Tags; readonly isServer: boolean; readonly version: string }): Tags {
   return { ...node.tags, server: String(node.isServer), version: node.version };
 }
@@ -75,8 +72,8 @@ function hasTags(tags: Tags, wanted: readonly (readonly [string, string])[], has
 }
 
 /**
- * Whether a run on all nodes has a part there, once the node lives and has a slot free. `level`: the feature level, where builds
- * must agree. Below 4 they do not know `a|b` and `!a`, below 7 they ask for no executor.
+ * Whether a run on all nodes would include this node, given that it is live and has a free slot. Pass the feature
+ * `level` when different versions must agree: `a|b` and `!a` need level 4, and the executor check needs level 7.
  */
 export function isCandidate(
   node: Parameters<typeof tagsOfNode>[0] & Pick<PlacementNode, 'slots'> & HasExecutors,
@@ -89,10 +86,7 @@ export function isCandidate(
   return hasTags(tagsOfNode(node), Object.entries(parsed.conditions), level >= 4);
 }
 
-/**
- * How many nodes are wanted: the smaller of the tags' count and `targets`; where the job names neither, the
- * cluster's default.
- */
+/** Returns the smaller of the tag count and `targets`, or the cluster default if the job sets neither. */
 export function wantedTargets(
   count: number | null,
   targets: Job['targets'],
@@ -102,7 +96,7 @@ export function wantedTargets(
   return typeof targets === 'number' ? Math.min(count, targets) : count;
 }
 
-/** Whether its runs go to every node that matches. */
+/** Whether the job runs on every matching node. */
 export function isOnAll({ tags, targets }: Pick<Job, 'tags' | 'targets'>, defaultTargets: number | 'all'): boolean {
   const parsed = parseTags(tags);
   return parsed.type === 'tags' && wantedTargets(parsed.count, targets, defaultTargets) === 'all';
@@ -112,9 +106,9 @@ const FORMS = '<value>, <value>|<value>, !<value> or !<value>|<value>';
 const SHOWN_MAX = 200;
 
 /**
- * What a job can ask of a node's tag: `web` (this value), `web|db` (one of them), `!web` and `!web|db` (none of them; a node without
- * the tag matches as well). A node whose value is the whole text always matches: `|` and `!` may stand in values too.
- * `value`: undefined where the node has no such tag. Without `hasForms` only the whole text counts.
+ * Matches a node's tag `value` (undefined if it lacks the tag) against a selector: `web` (this value), `web|db` (any of
+ * them), `!web` or `!web|db` (none of them, or no such tag). An exact match always succeeds, because values may contain
+ * `|` and `!`. Without `hasForms`, only an exact match does.
  */
 export function meetsTag(value: string | undefined, wanted: string, hasForms = true): boolean {
   if (value === wanted) return true;
@@ -123,7 +117,7 @@ export function meetsTag(value: string | undefined, wanted: string, hasForms = t
   return value !== undefined && wanted.includes('|') && wanted.split('|').includes(value);
 }
 
-/** What is wrong with a value that is asked for, without its count. */
+/** Validates a tag selector whose count has been removed. */
 export function tagValueFault(tag: string, wanted: string): Fault | null {
   const isNot = wanted.startsWith('!');
   const values = (isNot ? wanted.slice(1) : wanted).split('|');
@@ -134,30 +128,30 @@ export function tagValueFault(tag: string, wanted: string): Fault | null {
 
 function faultOf(values: readonly string[], isNot: boolean): string | null {
   if (isNot && values.length === 1 && values[0] === '') return "a value must follow the '!'";
-  // The empty text alone is a value that a tag can have.
+  // The empty string on its own is a valid tag value.
   if (values.length > 1 && values.includes('')) return "a value must stand on both sides of each '|'";
   if (values.some((value) => value.startsWith('!'))) return "'!' stands once, in front, and goes for all of the values";
   return null;
 }
 
-/** The choice of nodes for a run, which waits for its full number rather than running on fewer nodes than there could be. */
+/** The result of placing a run. A run waits for all its targets rather than start on fewer nodes than it could have. */
 export type Placement =
-  /** One node for each target, none twice, the one with most free slots first. */
+  /** One distinct node per target, those with the most free slots first. */
   | { readonly type: 'placed'; readonly nodes: readonly string[] }
   /** No live node matches. */
   | { readonly type: 'no-target' }
-  /** Nodes match, and too few of them have a free slot. */
+  /** Enough nodes match, but too few have a free slot. */
   | { readonly type: 'no-slot' }
-  /** More nodes are wanted than one run can have. */
+  /** The run would exceed `RUN_TARGETS_MAX`. */
   | { readonly type: 'too-many' };
 
-/** Of a run on all nodes: its targets stand in one entry of the log, which has room for some 8,000. */
+/** All targets of a run are stored in one log entry, which can hold about 8,000. */
 export const RUN_TARGETS_MAX = 5_000;
 
 /**
- * For `all`, every live matching node is a target once any of them has a free slot: one that is full keeps the run from none of
- * the others, refuses its part and has it later. For a number, those with most free slots are taken, by lot where several have as
- * many; where fewer nodes match, all of those are wanted. Those that are awaited are waited for.
+ * For `all`, every live matching node becomes a target as soon as one has a free slot. A full node does not block the
+ * others: it refuses its attempt and gets it again later. For a number, picks the nodes with the most free slots,
+ * breaking ties at random; if fewer nodes match, all of them are used. The run waits for awaited nodes that it needs.
  */
 export function placeRun(request: {
   readonly nodes: readonly PlacementNode[];
@@ -182,7 +176,7 @@ export function placeRun(request: {
   return { type: 'placed', nodes: takeEmptiest(chosen, number, random) };
 }
 
-/** Without sorting them all: there may be thousands, and each run is placed anew. */
+/** Avoids a full sort, because there may be thousands of nodes and this is called for every run. */
 function takeEmptiest(nodes: readonly PlacementNode[], number: number, random: Random): readonly string[] {
   const byFreeSlots = new Map<number, string[]>();
   for (const { nodeId, freeSlots } of nodes) {
@@ -200,7 +194,7 @@ function takeEmptiest(nodes: readonly PlacementNode[], number: number, random: R
   return taken;
 }
 
-/** `number` of the items, each choice equally likely: the first steps of a shuffle. */
+/** Picks `number` items uniformly at random with a partial Fisher-Yates shuffle. */
 function draw(items: string[], number: number, random: Random): readonly string[] {
   for (let index = 0; index < number; index += 1) {
     const chosen = index + Math.floor(random() * (items.length - index));

@@ -1,7 +1,4 @@
-/**
- * The next times of a schedule as people look at them: on the clock of its zone and in UTC, with what a change of the
- * clock does to them.
- */
+/** Previews the next times of a schedule, in local time and UTC, including the effects of DST transitions. */
 import { type FireSource, nextDue } from './catch-up.ts';
 import { writeInstant, writeInstantIn } from './instant.ts';
 import { STANDARD_RULE } from './next.ts';
@@ -10,17 +7,17 @@ import { offsetAt, stretchAt, stretchEndMs, type ZoneTable } from './zone.ts';
 
 export interface PreviewedTime {
   readonly atMs: number;
-  /** RFC 3339 with the offset of the zone. */
+  /** RFC 3339 with the zone's offset. */
   readonly local: string;
-  /** Where the clock changes on that day, such as `from 03:00 to 02:00`; else null. */
+  /** The DST transition on that day, such as `from 03:00 to 02:00`, or null. */
   readonly clockChange: string | null;
 }
 
-/** Times that would have been due in the hour that a clock leaves out. */
+/** Scheduled times that fall into a DST gap. */
 export interface LeftOut {
-  /** When the clock changes. */
+  /** The instant of the transition. */
   readonly atMs: number;
-  /** The first of them, without an offset, since it does not exist. */
+  /** The first skipped local time. It has no offset because it does not exist. */
   readonly local: string;
   readonly count: number;
   readonly clockChange: string;
@@ -28,11 +25,11 @@ export interface LeftOut {
 
 export interface Preview {
   readonly times: readonly PreviewedTime[];
-  /** Between the first moment that was asked for and the last of `times`. */
+  /** The gaps between the start of the preview and the last of `times`. */
   readonly leftOut: readonly LeftOut[];
 }
 
-/** The first `count` times after the source's cursor. */
+/** Returns the first `count` times after the source's cursor. */
 export function previewTimes(source: FireSource, count: number): Preview {
   const { zone } = source.context;
   const times: PreviewedTime[] = [];
@@ -73,7 +70,7 @@ function dayOf(atMs: number, zone: ZoneTable): string {
   return onClock(atMs + offsetAt(zone, atMs)).slice(0, 10);
 }
 
-/** What a clock shows whose time is given as if it were that of UTC. */
+/** Formats a local time, given as if it were UTC, without an offset. */
 function onClock(localMs: number): string {
   return writeInstant(localMs).slice(0, -1);
 }

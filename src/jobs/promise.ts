@@ -1,8 +1,8 @@
-/** Promised times: by when a run of a nominal time must have begun, or succeeded. */
+/** SLA deadlines: by when a scheduled run must have started or succeeded. */
 import * as shapes from '../base/shape.ts';
 import { duration, type Kind } from './field-kinds.ts';
 
-/** So long after the nominal time, in ms; or a time of day such as `06:30`: the first after it on the clock of the job's zone. */
+/** Milliseconds after the scheduled time, or a time of day such as `06:30` (its next occurrence in the job's zone). */
 export type SucceedBy = number | string;
 
 export const PROMISE_MS_MAX = 31 * 86_400_000;
@@ -29,7 +29,7 @@ export const succeedBy: Kind<SucceedBy, string> = {
   write: (value) => (typeof value === 'string' ? value : durations.write(value)),
 };
 
-/** The line that names the times of day in question. */
+/** Returns a cron expression that fires daily at this time. */
 export function lineOf(timeOfDay: string): string {
   const [hour, minute] = timeOfDay.split(':').map(Number);
   return `${minute} ${hour} * * *`;

@@ -1,4 +1,4 @@
-/** How often something may begin, such as `100/minute`. In no stretch of that length are there more, wherever it begins. */
+/** A rate limit such as `100/minute`, enforced over a sliding window: no window of that length has more starts. */
 import { formatDuration, parseDuration } from './duration.ts';
 
 export interface Rate {
@@ -6,7 +6,7 @@ export interface Rate {
   readonly perMs: number;
 }
 
-/** How many have begun in each slot of time, the oldest first: a part of the time of a rate, numbered since 1970. */
+/** Starts per time slot, oldest first. A slot is a fraction of the rate's window, numbered from 1970. */
 export type Started = readonly (readonly [slot: number, count: number])[];
 
 interface Rated {
@@ -14,7 +14,7 @@ interface Rated {
   readonly started?: Started;
 }
 
-/** A slot counts until all of it is over, so that a rate is used up to a twentieth less than it says. */
+/** Slots per window. A slot counts until it has left the window entirely, so the effective rate is up to 5% lower. */
 const SLOTS = 20;
 const COUNT_MAX = 1_000_000;
 const PER_MS_MIN = 1_000;
@@ -23,10 +23,10 @@ const UNITS = { second: 1_000, minute: 60_000, hour: 3_600_000, day: 86_400_000 
 
 export const RATE = 'a number in a time, such as 100/minute, 5/second or 10/30s';
 
-/** Undefined: it cannot be read. */
+/** Returns undefined if the text is invalid or out of range. */
 export function parseRate(text: string): Rate | undefined {
   const [, count = '', time = ''] = /^\s*(\d{1,7})\s*\/\s*(.+?)\s*$/.exec(text) ?? [];
-  // A unit alone is one of it.
+  // A bare unit means one of that unit.
   const perMs = parseDuration(time) ?? parseDuration(`1${time}`) ?? 0;
   const isRight = Number(count) >= 1 && Number(count) <= COUNT_MAX && perMs >= PER_MS_MIN && perMs <= PER_MS_MAX;
   return isRight ? { count: Number(count), perMs } : undefined;
@@ -42,8 +42,8 @@ export function hasRoom(limit: Rated, wanted: number, nowMs: number, attempts = 
 }
 
 /**
- * When so many attempts that want so much each may begin; infinite: one of them wants more than there ever is. If all of them together do,
- * they begin once nothing else has for the time of the rate.
+ * Returns when `attempts` attempts of `wanted` units each may start, or Infinity if a single one exceeds the rate. If
+ * they exceed it only in total, they start once the window is empty.
  */
 export function freeAtMs({ rate, started = [] }: Rated, wanted: number, nowMs: number, attempts = 1): number {
   if (rate === undefined || wanted === 0) return nowMs;

@@ -4,36 +4,37 @@ import type { Pin } from './pinned-days.ts';
 import type { Starting } from './starts-by.ts';
 
 /**
- * How a job reads its schedule: stored with each of its generations, since past times are read as they were decided. Rows, commands and
- * entries of the API pass it on whole; only `Schedules` opens it.
+ * The settings that determine how a job's schedule is interpreted. They are stored with each generation, so that past
+ * times are always computed as they were originally. Rows, commands and the API treat them as opaque; only the leader's
+ * `schedules.ts` interprets them.
  */
 export interface Reading {
   readonly zone: string;
   readonly zoneVersion: string;
-  /** What `@every` counts from. */
+  /** The origin of `@every` intervals. */
   readonly anchorMs: number;
-  /** Absent: none. Known from level 9 on. */
+  /** Since feature level 9. */
   readonly exceptions?: Exceptions;
 }
 
-/** Where times are other ones than the schedule says, or do not run. */
+/** Rules that move or skip scheduled times. */
 export interface Exceptions {
-  /** Versions of calendars by their names, those of all times in which the job may not run. */
+  /** The version of each calendar that closes times for the job, by calendar name. */
   readonly calendars?: Readonly<Record<string, number>>;
-  /** The business day to which the times of closed days move. Absent: they are skipped. */
+  /** The business day to which times on closed days move. If absent, they are skipped. */
   readonly movesTo?: 'next' | 'previous';
-  /** Absent: the standard rule. */
+  /** If absent, the default DST rule applies. */
   readonly clockChange?: ClockRule;
-  /** Scheduled days that an earlier generation has placed. Absent: none. Known from level 10 on. */
+  /** Scheduled days whose run day was fixed by an earlier generation. Since feature level 10. */
   readonly pins?: readonly Pin[];
 }
 
-/** Out of what holds it, such as a row. The order is part of the format of rows. */
+/** Extracts the settings from a larger object such as a row. The property order is part of the row format. */
 export function readingIn({ zone, zoneVersion, anchorMs, exceptions }: Reading): Reading {
   return { zone, zoneVersion, anchorMs, ...(exceptions === undefined ? {} : { exceptions }) };
 }
 
-/** What says when a job is due. */
+/** Everything that determines when a job is due. */
 export interface Timed extends Reading {
   readonly job: Pick<Job, 'name' | 'schedule' | 'disabled' | 'startsAtMs' | 'expiresAtMs'> & Starting;
 }

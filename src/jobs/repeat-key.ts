@@ -6,12 +6,12 @@ export function repeatKey(run: string): string {
   return `again ${run}`;
 }
 
-/** A caller's key as it is stored. One that looks like a `repeatKey` gets one more quote in front, so that the two never meet. */
+/** Escapes a caller's key for storage. A key that looks like a `repeatKey` gets a leading quote to avoid collisions. */
 export function storedKey(key: string): string {
   return looksLikeRepeat(key) ? `'${key}` : key;
 }
 
-/** A stored key as its caller gave it. */
+/** Reverses `storedKey`. */
 export function shownKey(key: string): string {
   return looksLikeRepeat(key) ? key.replace(/^'/, '') : key;
 }

@@ -1,4 +1,4 @@
-/** Whether, when and where an attempt that has ended is followed by another. */
+/** Retry policies: whether, when and on which node a finished attempt is retried. */
 import { type Fault, unreachable } from '../base/errors.ts';
 import { parseDuration } from './duration.ts';
 import type { ExecutionOutcome, SaidRetry } from './execution.ts';
@@ -7,37 +7,38 @@ import { choice, decimal, duration, type Kind, objectOf, orText, words } from '.
 type RetryDecision =
   | { readonly type: 'none' }
   | { readonly type: 'retry'; readonly delayMs: number; readonly node: RetryPolicy['node'] }
-  /** It never started, so it costs no retry: place it anew, on any node that fits, as long as the run may still start. */
+  /**
+   * The attempt never started, so it uses up no retry. Place it again on any matching node until the run's deadline.
+   */
   | { readonly type: 'place-again' };
 
-/** Each attempt leaves a row, and all of a run's rows are read at once. With the standard delays so many take eight hours. */
+/** Each attempt is a row, and a run's rows are read at once. With the default backoff, this many take eight hours. */
 export const RETRIES_MADE_MAX = 1_000;
 
-/** Before the attempt that follows attempt n (from 1). By multiplication alone, which is the same on every machine. */
+/** Returns the backoff after `attempt` (one-based). Uses only multiplication, which is identical on every machine. */
 export function retryDelayMs({ delayMs, factor, maxDelayMs }: RetryPolicy, attempt: number): number {
   let waitMs = delayMs;
   for (let made = 1; made < attempt && waitMs < maxDelayMs && factor > 1; made += 1) waitMs *= factor;
   return Math.min(maxDelayMs, Math.round(waitMs));
 }
 
-/** The fields of a job that say what follows an attempt that failed. */
 interface RetryFields {
   readonly retries: number;
   readonly onLost: 'fail' | 'retry' | null;
   readonly retry: RetryPolicy | null;
 }
 
-/** Whether another attempt follows where the node of this one is lost. `attempt` as below. */
+/** Whether the attempt would be retried if its node were lost. */
 export function isTriedWhenLost({ retries, onLost, retry }: RetryFields, attempt: number): boolean {
   return decideRetry({ retries, onLost, retry, outcome: 'lost', attempt }).type === 'retry';
 }
 
-/** Whether another attempt follows where the node of this one stops, and says so. `attempt` as below. */
+/** Whether the attempt would be retried if its node shut down gracefully. */
 export function isRetriedAfterStop(job: RetryFields, attempt: number): boolean {
   return isTriedWhenLost(job, attempt) || decideRetry({ ...job, outcome: 'failed', attempt }).type === 'retry';
 }
 
-/** Behind `its node died`: why no other attempt followed, though retries were left. `attempt` as below. */
+/** Returns a suffix for `its node died` that explains why the remaining retries were not used, or ''. */
 export function lostWords(
   job: RetryFields,
   { outcome, attempt }: { readonly outcome: string | null; readonly attempt: number },
@@ -46,7 +47,7 @@ export function lostWords(
   return `; a lost attempt is tried again only ${job.retry === null ? 'with on_lost: retry' : 'if retry.on names lost'}`;
 }
 
-/** `attempt` counts, from 1, the attempts on this target that may have started; refused ones do not count. */
+/** `attempt` is the number of attempts on this target that may have started, so refused attempts do not count. */
 export function decideRetry(
   ended: { readonly outcome: ExecutionOutcome; readonly attempt: number; readonly retryInMs?: SaidRetry } & RetryFields,
 ): RetryDecision {
@@ -62,10 +63,10 @@ export function decideRetry(
     case 'timed-out':
     case 'lost': {
       const isLost = outcome === 'lost';
-      // It may have run to its end: only the job can say whether running twice is better than not at all.
+      // A lost attempt may have completed. Only the job can say whether running twice is better than not at all.
       const isWanted = policy.on.includes(outcome) || (isLost && onLost === 'retry');
       if (!isWanted || attempt > retries || retryInMs === null) return { type: 'none' };
-      // Its node is gone.
+      // The same node is no longer available.
       const node = isLost && policy.node === 'same' ? 'any' : policy.node;
       return { type: 'retry', delayMs: Math.max(retryInMs ?? 0, retryDelayMs(policy, attempt)), node };
     }
@@ -74,32 +75,31 @@ export function decideRetry(
   }
 }
 
-/** `false` or `no`, or a duration such as `5m`. Undefined: neither. */
+/** Parses a retry hint from user code: `false`, `no`, or a duration such as `5m`. Returns undefined if invalid. */
 export function readSaidRetry(said: unknown): SaidRetry | undefined {
   if (said === false || said === 'no') return null;
   const delayMs = typeof said === 'string' ? parseDuration(said) : undefined;
   return delayMs === undefined || delayMs < 0 ? undefined : longestRetryMs(delayMs);
 }
 
-/** Of what work asks for, a day counts at most. */
+/** Caps a delay requested by user code at one day. */
 export function longestRetryMs(delayMs: number): number {
   return Math.min(DELAY_MS_MAX, Math.round(delayMs));
 }
 
 export const SAID_RETRY = 'false, or a duration such as 5m';
 
-/** The field `retry` of a job: what makes a further attempt, when, and where. */
+/** The job field `retry`: which outcomes are retried, with what backoff, and on which node. */
 export interface RetryPolicy {
-  /** Before the second attempt. */
+  /** The delay before the first retry. */
   readonly delayMs: number;
-  /** Each further delay is so many times as long. */
+  /** The multiplier for each further delay. */
   readonly factor: number;
   readonly maxDelayMs: number;
   readonly on: readonly ('failed' | 'timed-out' | 'lost')[];
   readonly node: 'same' | 'other' | 'any';
 }
 
-/** Of jobs that say nothing. */
 export const STANDARD_RETRY: RetryPolicy = {
   delayMs: 1_000,
   factor: 2,

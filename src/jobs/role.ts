@@ -1,4 +1,4 @@
-/** What a client may do. Each role may do all that those before it may. */
+/** The RBAC roles. Each role includes all permissions of the roles before it. */
 export const ROLES = {
   viewer: 'sees jobs, runs and nodes',
   runner: 'also runs jobs as they are, with another payload, stops them, and works for jobs',

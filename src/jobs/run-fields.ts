@@ -1,4 +1,4 @@
-/** Fields of a job that Dkron lacks: where, how and for how long a run goes on, what is kept of it, and who is told. */
+/** Carillon's own job fields that control a run: placement, retries, limits, retention and notifications. */
 import { field } from './field.ts';
 import { choice, count, countOr, duration, flag, mapOf, orText, size, texts } from './field-kinds.ts';
 import { notify } from './notify.ts';
@@ -8,9 +8,12 @@ import { retryPolicy } from './retry.ts';
 const TARGETS_MAX = 1_000;
 const KEEP_RUNS_MAX = 100_000;
 export const KEEP_OUTPUT_MAX = 64_000_000;
-/** A node that stops waits for so long. */
+/** A graceful shutdown may have to wait this long. */
 const GRACE_MS_MAX = 3_600_000;
-/** Jobs of earlier builds may say less, and have this: a child or a retry gets its place by an entry of its own, and must not be over before. */
+/**
+ * A child run or a retry is placed by a separate log entry and must not expire before that. Smaller values stored by
+ * earlier versions are raised to this one.
+ */
 export const START_WITHIN_MS_MIN = 1_000;
 const FAILURES_MAX = 1_000;
 export const UNITS_MAX = 10_000;

@@ -5,32 +5,32 @@ export const PRIORITY_MAX = 9;
 /** Ten years. */
 export const TERM_MS_MAX = 10 * 366 * 86_400_000;
 
-/** When a run begins, and what becomes of it if there is another one like it, as whoever asks for the run wants it. */
+/** The options of an enqueue request: when the run starts, its priority, and how duplicates are handled. */
 export interface RunTerms {
-  /** The run begins then, ms. Absent: at once. */
+  /** The start time. Default: immediately. */
   readonly atMs?: number;
-  /** The run begins so long after it was accepted. */
+  /** The delay from when the run is accepted. */
   readonly delayMs?: number;
-  /** Of the runs of a job that have the same key one is open at a time. */
+  /** Deduplication key: a job has at most one active run with this key. */
   readonly key?: string;
-  /** The key stays taken for so long after the run was made, even if the run has ended by then. */
+  /** Keeps the key reserved for this long after the run was created, even if the run has finished. */
   readonly keyForMs?: number;
-  /** The runs of a job with the same one go one after another. */
+  /** Runs of a job that share this key run serially. */
   readonly concurrencyKey?: string;
-  /** Among the waiting runs of its job; 0 to 9, each step counts as much as a minute of waiting. Default: 0. */
+  /** Priority among the job's waiting runs, from 0 (the default) to 9. Each step is worth one minute of waiting. */
   readonly priority?: number;
-  /** What a call does whose key an open run has. Default: `keep`. */
+  /** What to do if an active run already has the key. Default: `keep`. */
   readonly onSameKey?: OnSameKey;
 }
 
 /**
- * The call comes to the run that is there (`keep`), gives it the newest payload if it has not begun (`update`), puts it off too
- * (`postpone`), or stops it and makes another one (`replace`).
+ * `keep` returns the existing run. `update` also gives it the new payload if it has not started, and `postpone` also
+ * delays it. `replace` cancels it and creates a new run.
  */
 export const ON_SAME_KEY = ['keep', 'update', 'postpone', 'replace'] as const;
 export type OnSameKey = (typeof ON_SAME_KEY)[number];
 
-/** What a call does not say is as the job says. */
+/** Fills in the job's defaults for the options that the request omits. */
 export function termsFor(
   { delayMs, key, priority }: Pick<Job, 'delayMs' | 'key' | 'priority'>,
   said: RunTerms = {},

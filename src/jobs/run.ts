@@ -2,21 +2,21 @@ import type { InputValues } from './inputs.ts';
 import type { Job } from './job.ts';
 import { joinVariables, writeVariables } from './variables.ts';
 
-/** What a run by hand was given in place of what its job says; of the executor's options only those that differ. */
+/** A manual run's overrides of its job. `executorConfig` contains only the options that differ. */
 export interface RunChange extends Partial<Pick<Job, 'executor' | 'executorConfig' | 'tags' | 'targets'>> {
-  /** Name or id of the only node that may run it. Known from level 9 on. */
+  /** The name or id of the node that the run is pinned to. Since feature level 9. */
   readonly node?: string;
 }
 
-/** A `RunChange` as the API creates it and the state stores it. */
+/** The overrides as the API creates them and the state machine stores them. */
 export interface SuppliedChange extends RunChange {
-  /** Known from level 10 on. */
+  /** Since feature level 10. */
   readonly supplied?: Supplied;
 }
 
-/** What the options of a run do not show about their origin. Permission checks and updates by key need it. */
+/** Where a run's options came from. Needed for permission checks and for updates by deduplication key. */
 export interface Supplied {
-  /** Of a function: the values that were given for its inputs. They are also fields of `input`. */
+  /** The input values given for a function. They are also merged into `input`. */
   readonly inputs?: InputValues;
   /** No payload was given: the other fields of `input` are a copy of the job's. */
   readonly isJobInput?: true;
@@ -31,19 +31,19 @@ export function withoutSupplied({ supplied: _supplied, ...change }: SuppliedChan
   return change;
 }
 
-/** Runs of a job for which this is equal may go to the same nodes. */
+/** Returns a key for the run's placement constraints. Runs of a job with equal keys can use the same nodes. */
 export function wantedNodes(change: RunChange | undefined, job: Pick<Job, 'executor'>): string {
   const { executor = job.executor, node, tags, targets } = change ?? {};
   return JSON.stringify([executor, node, tags, targets]);
 }
 
-/** A job as one of its runs has it. */
+/** A job with one run's overrides applied. */
 export type JobOfRun = Job & Pick<RunChange, 'node'>;
 
-/** The job as such a run has it: variables are added to those of the job, all else stands in place of it. */
+/** Applies a run's overrides. Environment variables are merged with the job's; everything else is replaced. */
 export function withRunChange(job: Job, change: RunChange | undefined): JobOfRun {
   const given = change?.executorConfig;
-  // Options of another executor, which the job may have got since, would not fit.
+  // If the job's executor has changed since, its options do not apply to this run.
   if (!given || change?.executor !== job.executor) return { ...job, ...change };
   const own = job.executorConfig ?? {};
   if (given['env'] === undefined) return { ...job, ...change, executorConfig: { ...own, ...given } };
@@ -51,14 +51,15 @@ export function withRunChange(job: Job, change: RunChange | undefined): JobOfRun
   return { ...job, ...change, env: null, executorConfig: { ...own, ...given, env } };
 }
 
-/** What made a run: its schedule, a client's call, its parent, a backfill, an event. The letter stands in the run's id. */
+/**
+ * What triggered a run: the schedule, a request, a parent, a backfill or an event. The letter is part of the run id.
+ */
 export const CAUSE = { schedule: 's', hand: 'h', parent: 'p', backfill: 'b', event: 'e' } as const;
 export type Cause = (typeof CAUSE)[CauseName];
 export type CauseName = keyof typeof CAUSE;
-/** As clients are shown them. */
 export const CAUSE_NAMES = Object.keys(CAUSE) as readonly CauseName[];
 
-/** Runs that somebody or something asked for: they start beside others of their job, and can differ from it. */
+/** Whether the run was requested explicitly. Such runs can overlap other runs of their job and can have overrides. */
 export function isAskedFor(cause: Cause): boolean {
   return cause !== CAUSE.schedule && cause !== CAUSE.parent;
 }
@@ -87,7 +88,7 @@ export function isFinished(state: RunState): boolean {
   return !OPEN.has(state);
 }
 
-/** How a run is judged by the last attempt of each of its targets. */
+/** Derives a run's final state from the last attempt on each of its targets. */
 export function judgeRun(counts: {
   readonly succeeded: number;
   readonly failed: number;
@@ -99,19 +100,19 @@ export function judgeRun(counts: {
   return failed > 0 ? 'failed' : 'cancelled';
 }
 
-/** Nodes that a run on all nodes has left out, since an earlier run of its job still went on there. */
+/** The nodes that a run on all nodes skipped because an earlier run of the job was still running there. */
 export interface LeftOut {
-  /** Names, some of many. */
+  /** Node names; may be truncated. */
   readonly nodes: readonly string[];
   readonly count: number;
 }
 
-/** Why there was no place for a run: the nodes that were there and had the tags of its job. */
+/** Why a run could not be placed: counts of the live nodes that matched the job's tags. */
 export interface Lack {
   readonly matching: number;
-  /** Without a free slot, or with too little room on their disks. */
+  /** Nodes without a free slot, or low on disk space. */
   readonly full: number;
   readonly drained: number;
-  /** Without the executor of its job, and so neither full nor drained. Absent: none. */
+  /** Nodes without the job's executor, which are not counted as full or drained. Absent if there are none. */
   readonly incapable?: number;
 }

@@ -1,4 +1,4 @@
-/** Cron lines that are read as they stand, and seldom mean that: of each one what it does, and what was probably meant. */
+/** Warns about valid cron expressions that are probably mistakes, and suggests what was meant. */
 import { withoutComments } from './crontab-line.ts';
 import type { Schedule } from './schedule.ts';
 import { dependsOnName, parseSchedule } from './schedule.ts';
@@ -8,7 +8,7 @@ interface Part {
   readonly name: string;
   readonly low: number;
   readonly high: number;
-  /** Of the durations that `@every` takes; null: it has none. */
+  /** The corresponding `@every` unit, or null if there is none. */
   readonly unit: string | null;
 }
 
@@ -21,11 +21,11 @@ const PARTS: readonly Part[] = [
   { name: 'weekdays', low: 0, high: 6, unit: null },
 ];
 
-/** `text` is that of the schedule. */
+/** `text` is the source text of `schedule`. */
 export function scheduleDoubts(text: string, schedule: Schedule): readonly string[] {
   if (schedule.type !== 'cron') return [];
   const { lines } = schedule;
-  // With the numbers that the name of the job has chosen.
+  // Use the values that `H` and `~` resolved to for this job.
   const written = dependsOnName(text) ? lines.map((line) => line.text).join('\n') : withoutComments(text).trim();
   return (lines.length > 1 ? written.split('\n') : [written]).flatMap(lineDoubts);
 }
@@ -33,7 +33,7 @@ export function scheduleDoubts(text: string, schedule: Schedule): readonly strin
 function lineDoubts(written: string): readonly string[] {
   const line = written.trim().replace(/^(?:CRON_)?TZ=\S+\s+/i, '');
   if (line.startsWith('@') || line === '') return [];
-  // A year changes nothing of the others.
+  // The year field does not affect these checks.
   const fields = line.split(/\s+/).slice(0, 6);
   const parts = PARTS.slice(-fields.length);
   const doubts = [
@@ -46,10 +46,13 @@ function lineDoubts(written: string): readonly string[] {
 }
 
 const STAR = /^[*?](?:\/1)?$/;
-/** Whoever names a span of hours or days means all of it. */
+/** A range of hours or days suggests that the whole period is intended. */
 const SPAN = /^[^/]*-[^/]*$/;
 
-/** `* 3 * * *`: sixty times from 03:00 on; `* *\/15 * * * *`: each second of such minutes. */
+/**
+ * Detects `* 3 * * *`, which fires 60 times from 03:00, and `* *\/15 * * * *`, which fires every second of those
+ * minutes.
+ */
 function tooOften(fields: readonly string[]): string | undefined {
   const short = fields.slice(-5);
   const meantShort = withZeros(short);
@@ -59,7 +62,7 @@ function tooOften(fields: readonly string[]): string | undefined {
   return compared(fields, '', meant);
 }
 
-/** `why` stands behind what the line does. Undefined: `meant` is no schedule. */
+/** Describes what the expression does (followed by `why`) and what `meant` would do. Undefined if either is invalid. */
 function compared(fields: readonly string[], why: string, meant: string): string | undefined {
   const line = fields.join(' ');
   const [does, wanted] = [parseSchedule(line), parseSchedule(meant)];
@@ -67,22 +70,22 @@ function compared(fields: readonly string[], why: string, meant: string): string
   return `'${line}' fires ${describeSchedule(does.schedule)}${why}; '${meant}' fires ${describeSchedule(wanted.schedule)}`;
 }
 
-/** `0 9 ? * 2-6` and `0 9 ? * 6L` come from Quartz, which counts weekdays from 1 for Sunday. */
+/** Detects Quartz's weekday numbers, where Sunday is 1, as in `0 9 ? * 2-6` and `0 9 ? * 6L`. */
 function weekdaysOfQuartz(fields: readonly string[]): string | undefined {
   const weekdays = fields.at(-1) ?? '';
   if (fields.at(-3) !== '?' || !/^[1-7](?:L|#\d|[-,/][1-7])*$/i.test(weekdays)) return undefined;
-  // Neither steps nor the number behind `#` are weekdays.
+  // Steps and the number after `#` are not weekdays.
   const meant = [...fields.slice(0, -1), weekdays.replace(/(?<![/#])\d/g, (day) => String(Number(day) - 1))].join(' ');
   return compared(fields, ', since 0 is Sunday and 1 is Monday, unlike in Quartz', meant);
 }
 
-/** `0 9 ? * 2-6 *` comes from Amazon, whose lines have no seconds and end with the year. */
+/** Detects the AWS format, which has no seconds and ends with the year, as in `0 9 ? * 2-6 *`. */
 function yearAtEnd(fields: readonly string[]): string | undefined {
   if (fields.length !== 6 || (fields[2] !== '?' && fields[4] !== '?')) return undefined;
   return compared(fields, ', since the first of six fields is the second', fields.slice(0, 5).join(' '));
 }
 
-/** Minutes, and hours, that were left open in front of one hour or one day. */
+/** Replaces leading wildcard minute and hour fields with 0 if a specific hour or day follows. */
 function withZeros(fields: readonly string[]): readonly string[] {
   const open = fields.findIndex((field) => !STAR.test(field));
   const first = fields[open] ?? '';
@@ -90,7 +93,9 @@ function withZeros(fields: readonly string[]): readonly string[] {
   return fields.map((field, place) => (place < Math.min(open, 2) ? '0' : field));
 }
 
-/** `*\/90`: a step beyond its range names the first value alone. `*\/45`: every 45 minutes, but 15 at the end of each hour. */
+/**
+ * Detects steps that do not act as intervals: `*\/90` matches only the first value, and `*\/45` leaves a 15-minute gap.
+ */
 function strayStep(item: string, { name, low, high, unit }: Part): string | undefined {
   const [, span = '', firstText, lastText, stepText] = /^([*?]|(\d+)(?:-(\d+))?)\/(\d+)$/.exec(item) ?? [];
   const step = Number(stepText ?? 1);
@@ -112,7 +117,7 @@ const WEEKS: ReadonlyMap<string, string> = new Map([
   ['25-31', 'L'],
 ]);
 
-/** `0 3 1-7 * 1` is no first Monday: a day that fits either field counts. */
+/** Detects `0 3 1-7 * 1`, which is not the first Monday: a day matches if either field does. */
 function weekdayOfMonth(fields: readonly string[]): string | undefined {
   const [days = '', month = '', weekday = ''] = fields.slice(-3);
   const week = WEEKS.get(days);

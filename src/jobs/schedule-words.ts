@@ -1,6 +1,6 @@
 /**
- * A schedule in plain English, made from what was understood and not from what was written: `0-59/15 9,10 * * 1-5` is
- * "every 15 minutes from 09:00 to 10:45, from Monday to Friday". So a reader sees where the two differ.
+ * Describes a schedule in plain English: `0-59/15 9,10 * * 1-5` is "every 15 minutes from 09:00 to 10:45, from Monday
+ * to Friday". The description is built from the parsed schedule, so it shows users how their text was understood.
  */
 import { unreachable } from '../base/errors.ts';
 import type { CronLine } from './cron-text.ts';
@@ -32,12 +32,12 @@ function describeLine(line: CronLine): string {
 
 const EVERY_DAY = 'every day';
 const HOUR_SECONDS = 3_600;
-/** So many times of a day, or parts of it, are rather named than described. */
+/** Up to this many times or ranges are listed instead of summarised. */
 const NAMED_MAX = 3;
-/** Longer lists of irregular times are described by their ranges. */
+/** Longer lists of irregular times are summarised as ranges. */
 const LISTED_MAX = 6;
 
-/** `isAllDay`: it is plain that a day has these times from its begin to its end. */
+/** `isAllDay` is set if the text already implies that the times span the whole day. */
 function describeTimes(line: CronLine): { readonly text: string; readonly isAllDay: boolean } {
   const hours = members(24, (hour) => isBit(line.hours, hour));
   const minutes = members(60, (minute) => isOfSixty(line.minutes, minute));
@@ -62,13 +62,13 @@ function describeTimes(line: CronLine): { readonly text: string; readonly isAllD
   };
 }
 
-/** Where the times of a day have no common distance: those of an hour. */
+/** Describes the times within one hour, for schedules whose times are not evenly spaced across the day. */
 function describeHour(inHour: readonly number[], minutes: readonly number[], seconds: readonly number[]): string {
   const step = stepOf(inHour);
   const [first = 0] = inHour;
   const last = inHour.at(-1) ?? 0;
   if (step !== undefined && first === 0 && last + step === HOUR_SECONDS) return every(step);
-  // Without the hour, such as `:05`.
+  // Omits the hour, as in `:05`.
   const pastHour = (second: number): string => clock(second).slice(2);
   if (step !== undefined && inHour.length > NAMED_MAX)
     return `${every(step)} from ${pastHour(first)} to ${pastHour(last)}`;
@@ -80,7 +80,7 @@ function describeHour(inHour: readonly number[], minutes: readonly number[], sec
   return `${inMinute} ${minutes.length === 60 ? 'every minute' : ranges('minute', minutes)}`;
 }
 
-/** `minute 5`, `minutes 0 to 10 and 30`, `minutes 0 to 56 in steps of 7`. */
+/** Returns a phrase such as `minute 5`, `minutes 0 to 10 and 30` or `minutes 0 to 56 in steps of 7`. */
 function ranges(unit: string, values: readonly number[]): string {
   const step = stepOf(values) ?? 1;
   if (step > 1 && values.length > NAMED_MAX) return `${unit}s ${values[0]} to ${values.at(-1)} in steps of ${step}`;
@@ -100,7 +100,7 @@ function describeHours(hours: readonly number[], inHour: readonly number[]): str
 
 function describeDays(line: CronLine): string {
   const days = members(32, (day) => day > 0 && isBit(line.daysOfMonth, day - 1));
-  // From Monday on.
+  // Here the week starts on Monday.
   const weekdays = members(7, (day) => isBit(line.weekdays, (day + 1) % 7));
   const months = members(13, (month) => month > 0 && isBit(line.months, month));
   const inMonths = months.length === 12 ? '' : ` ${named(months, MONTHS, 'in')}`;
@@ -124,7 +124,7 @@ function describeDays(line: CronLine): string {
   return `on ${list(onDays)} of the month${also}${when}`;
 }
 
-/** `last day`, `third Friday`, `weekday nearest to day 15`. */
+/** Returns a phrase such as `last day`, `third Friday` or `weekday nearest to day 15`. */
 function describeMoving({ nth, weekday, isNearest }: MovingDay): string {
   if (weekday !== null) return `${ORDINALS.at(nth > 0 ? nth - 1 : nth)} ${WEEKDAYS[(weekday + 6) % 7]}`;
   if (nth === -1) return isNearest ? 'last weekday' : 'last day';
@@ -148,14 +148,14 @@ function every(seconds: number): string {
   return `every ${given.map(([number, name]) => `${number} ${name}${number === 1 ? '' : 's'}`).join(' ')}`;
 }
 
-/** The distance of each from the next, where it is always the same. */
+/** Returns the distance between the values if they are evenly spaced. */
 function stepOf(values: readonly number[]): number | undefined {
   const [first = 0, second = 0] = values;
   const step = second - first;
   return values.length > 1 && values.every((value, index) => value === first + index * step) ? step : undefined;
 }
 
-/** Neighbours together, as first and last. */
+/** Groups consecutive values into [first, last] ranges. */
 function spansOf(values: readonly number[]): readonly (readonly [number, number])[] {
   const spans: [number, number][] = [];
   for (const value of values) {
@@ -166,7 +166,7 @@ function spansOf(values: readonly number[]): readonly (readonly [number, number]
   return spans;
 }
 
-/** `from May to July`, `in May and July`. */
+/** Returns a phrase such as `from May to July` or `in May and July`. */
 function named(values: readonly number[], names: readonly string[], preposition: string): string {
   const words = values.map((value) => names[value] ?? '');
   if (words.length < 3 || stepOf(values) !== 1) return `${preposition} ${list(words)}`;

@@ -1,7 +1,4 @@
-/**
- * A schedule text and what it means. `parseSchedule` reads all that a job may say; `nextInstant` (in
- * `next.ts`) says which instants it names.
- */
+/** Parses the `schedule` field of a job. `next.ts` computes the times of a parsed schedule. */
 import type { Fault } from '../base/errors.ts';
 import { readAfter } from './after.ts';
 import { type CronLine, parseCronLine, SCHEDULE_LENGTH_MAX } from './cron-text.ts';
@@ -12,34 +9,36 @@ import type { CronLines } from './wall-lines.ts';
 
 export type Schedule =
   | { readonly type: 'manual' /** `@reboot`. */; readonly isOnBoot?: true }
-  /** From the anchor, which the state keeps; whole seconds, at least 1,000 ms. */
+  /** Counted from the anchor stored with the job. The interval is a whole number of seconds, at least one. */
   | { readonly type: 'every'; readonly intervalMs: number }
   | { readonly type: 'at'; readonly atMs: number }
-  /** `zone` is that of a `TZ=`/`CRON_TZ=` prefix as written, else null. Descriptors (`@hourly` …) are cron lines. */
+  /**
+   * `zone` is the `TZ=` or `CRON_TZ=` prefix as written, or null. Descriptors such as `@hourly` also have this type.
+   */
   | { readonly type: 'cron'; readonly lines: CronLines; readonly zone: string | null };
 
 export type ParsedSchedule =
   | { readonly type: 'schedule'; readonly schedule: Schedule }
   | { readonly type: 'fault'; readonly fault: Fault };
 
-/** Most jobs share a few texts. When it is full it starts anew. */
+/** A cache, since most jobs share a few schedules. It is cleared when full. */
 const parsedTexts = new Map<string, ParsedSchedule>();
 const PARSED_TEXTS_MAX = 4_096;
 
-/** Never throws. `name`: of the job that has the schedule. Whether the zone of a prefix exists is for the caller to check. */
+/** Never throws. `name` is the job name. The caller must check that the zone in a `TZ=` prefix exists. */
 export function parseSchedule(text: string, name = ''): ParsedSchedule {
   const key = dependsOnName(text) ? `${name} ${text}` : text;
   const known = parsedTexts.get(key);
   if (known !== undefined) return known;
   const parsed = withCrontabAdvice(text, parseText(text, name));
-  // What is too long to be a schedule is not worth the room.
+  // Do not cache oversized input.
   if (text.length > SCHEDULE_LENGTH_MAX) return parsed;
   if (parsedTexts.size >= PARSED_TEXTS_MAX) parsedTexts.clear();
   parsedTexts.set(key, parsed);
   return parsed;
 }
 
-/** Whether the schedule has `H` or `~`, which are other numbers for each job. */
+/** Whether the schedule uses `H` or `~`, whose values are derived from the job name. */
 export function dependsOnName(text: string): boolean {
   return /~|(?<![a-z\d])H(?![a-z])/i.test(text);
 }
@@ -49,23 +48,23 @@ export function needsLevel9(text: string): boolean {
   if (withoutComments(text) !== text) return true;
   const line = text.trim().replace(/^(?:CRON_)?TZ=\S+\s+/i, '');
   if (line.startsWith('@') && !line.includes('\n')) return /^@reboot$/i.test(line);
-  // Earlier servers know no letters but those of names, and at most six fields.
+  // Older servers accept at most six fields, and letters only in month and weekday names.
   return line.split(/\s+/).length > 6 || /[a-z#+~]/i.test(line.replace(NAMES, ''));
 }
 
 const NAMES = /jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec|sun|mon|tue|wed|thu|fri|sat/gi;
 
-/** Most texts that are no schedule come from a crontab, where more stands in a line. */
+/** Most invalid schedules were pasted from a crontab, so give a more specific error for those. */
 function withCrontabAdvice(text: string, parsed: ParsedSchedule): ParsedSchedule {
   if (parsed.type === 'schedule' || text.trim() === '' || text.length > SCHEDULE_LENGTH_MAX) return parsed;
   const mistake = crontabMistake(text.trim(), (other) => parseText(other, '').type === 'schedule');
   return mistake === undefined ? parsed : refuse(text, mistake.allowed, mistake.message);
 }
 
-/** What all lines of a text share. */
+/** The context shared by all lines of a schedule. */
 interface Shared {
   readonly whole: string;
-  /** Of the job. */
+  /** The job name. */
   readonly name: string;
   readonly zone: string | null;
 }
@@ -90,7 +89,7 @@ function parseText(text: string, name: string): ParsedSchedule {
 
 const PREFIX = /^(TZ|CRON_TZ)=(\S*)(?:\s+(.*))?$/is;
 
-/** One schedule, which may be broken over several lines, or a cron line in each. */
+/** Parses either one schedule, which may span several lines, or one cron expression per line. */
 function parseLines(shared: Shared, text: string): ParsedSchedule {
   const whole = parseBare(shared, text);
   const written = text.split(/\r\n|\n|\r/).map((line) => line.trim());
@@ -172,7 +171,7 @@ function parseBare(shared: Shared, text: string): ParsedSchedule {
   }
 }
 
-/** `@every` may follow a zone, as in Dkron, though it means nothing there. */
+/** `@every` may follow a zone, as in Dkron, although the zone has no effect. */
 const ZONELESS: ReadonlySet<string> = new Set(['@at', '@manually', '@reboot']);
 
 function parseLine({ whole, name, zone }: Shared, text: string): ParsedSchedule {
@@ -183,7 +182,7 @@ function parseLine({ whole, name, zone }: Shared, text: string): ParsedSchedule 
   return { type: 'schedule', schedule: { type: 'cron', lines: [parsed.line], zone } };
 }
 
-/** `5m`, `every 5m` and `hourly` are no cron lines with too few fields: what was meant only lacks its `@`. */
+/** Recognises input such as `5m`, `every 5m` and `hourly`, which only lacks its `@` descriptor. */
 function meantOtherwise(whole: string, text: string): ParsedSchedule | undefined {
   const time = text.replace(/^at\s+/i, '');
   if (readInstant(time) !== undefined) return refuse(whole, `@at ${time}`, 'one time has @at in front');
@@ -220,7 +219,7 @@ function refuse(value: string, allowed: string, message: string): ParsedSchedule
   return { type: 'fault', fault: { field: 'schedule', value: shown(value), allowed, message } };
 }
 
-/** A fault is read by people and goes into logs: it does not carry a kilobyte. */
+/** Truncates the value, because validation errors are shown to users and logged. */
 function shown(text: string): string {
   return text.length <= 200 ? text : `${text.slice(0, 200)}…`;
 }

@@ -1,18 +1,18 @@
-/** Commands that are scripts: their first line names what reads them, as in `#!/usr/bin/env python3`. */
+/** Recognises commands that are scripts with a shebang line, such as `#!/usr/bin/env python3`. */
 
 /**
- * The program, with the one argument that the kernel would hand it. Null if the command is no such script, and for a plain
- * `#!/bin/sh`, which reads commands anyway.
+ * Returns the interpreter in a shebang line, with the single argument that the kernel would pass. Returns null if there
+ * is no shebang, or for a plain `#!/bin/sh`, which is the default anyway.
  */
 export function readFirstLine(command: string): readonly string[] | null {
   const [, program, argument = ''] = /^#![ \t]*([^\s]+)[ \t]*(.*)/.exec(command) ?? [];
   if (program === undefined) return null;
-  // Also without the CR of a Windows line end, for which no program could be found.
+  // Trimming also removes the CR of a Windows line ending, which would break the program lookup.
   const words = argument.trim() === '' ? [program] : [program, argument.trim()];
   return words.join(' ') === '/bin/sh' ? null : words;
 }
 
-/** Whether it reads the language of `/bin/sh`, or more. */
+/** Whether the interpreter is compatible with `/bin/sh`. */
 export function isShell(interpreter: readonly string[]): boolean {
   return /^\S*?(\/env (-S\s*)?(\S*\/)?|\/)(ba|da|a|k|z)?sh(\s|$)/.test(interpreter.join(' '));
 }

@@ -1,53 +1,55 @@
-/** What jobs share, such as the connections of a database: each run takes so many units while it goes on. */
+/**
+ * A cluster-wide concurrency limit, such as for database connections. Each run holds some units while it is running.
+ */
 import type { Job } from './job.ts';
 import { freeAtMs, hasRoom, type Rate, type Started, withStarts, writeRate } from './rate.ts';
 
 export interface SharedLimit {
   readonly name: string;
   readonly units: number;
-  /** By runs that go on. It may be above `units` for a while where these have been lowered. */
+  /** Units held by running runs. May exceed `units` for a while after the limit is lowered. */
   readonly used: number;
-  /** How many units may be taken anew in a time, whatever has been given back since. Known from level 9 on. */
+  /** Limits how many units may be acquired per period, regardless of releases. Since feature level 9. */
   readonly rate?: Rate;
-  /** When they were, lately. */
+  /** Recent acquisitions, for enforcing `rate`. */
   readonly started?: Started;
 }
 
-/** What is absent stays as it is. */
+/** A partial update: absent properties are left unchanged. */
 export interface LimitChange {
   readonly name: string;
-  /** Null: the limit is deleted. Never absent below level 9. */
+  /** Null deletes the limit. Always present below feature level 9. */
   readonly units?: number | null;
-  /** Null: the limit has none any more. Known from level 9 on. */
+  /** Null removes the rate limit. Since feature level 9. */
   readonly rate?: Rate | null;
 }
 
-/** Units by the name of their limit. */
+/** Units by limit name. */
 export type Units = NonNullable<Job['limits']>;
 
-/** A limit that is there no longer holds nothing back. `attempts`: on how many nodes the run begins; 0: not known yet. */
+/** Deleted limits block nothing. `attempts` is the number of nodes that the run starts on, or 0 if not known yet. */
 export function hasUnits(limits: readonly SharedLimit[], wanted: Units | null, nowMs: number, attempts = 1): boolean {
   return wanted === null || (areFree(limits, wanted) && isInRate(limits, wanted, nowMs, attempts));
 }
 
-/** Whatever the rates say. */
+/** Checks only the units, not the rate limits. */
 export function areFree(limits: readonly SharedLimit[], wanted: Units): boolean {
   return limits.every(({ name, units, used }) => used + (unitsOf(wanted, name) ?? Number.NEGATIVE_INFINITY) <= units);
 }
 
-/** Of a run that has its units and tries again: only the rates count. */
+/** Checks only the rate limits, as for the retry of a run that already holds its units. */
 export function isInRate(limits: readonly SharedLimit[], wanted: Units | null, nowMs: number, attempts = 1): boolean {
   return wanted === null || limits.every((limit) => hasRoom(limit, unitsOf(wanted, limit.name) ?? 0, nowMs, attempts));
 }
 
-/** When the rates of the limits let such attempts begin; infinite: they wait for something else. */
+/** Returns when the rate limits will allow the attempts, or Infinity if no rate limit is delaying them. */
 export function inRateAtMs(limits: readonly SharedLimit[], wanted: Units, nowMs: number, attempts = 1): number {
   const times = limits.map((limit) => freeAtMs(limit, unitsOf(wanted, limit.name) ?? 0, nowMs, attempts));
   const atMs = Math.max(...times, nowMs);
   return atMs > nowMs ? atMs : Number.POSITIVE_INFINITY;
 }
 
-/** Attempts begin. */
+/** Counts starting attempts against the rate limits. */
 export function withStarted(
   limits: readonly SharedLimit[],
   units: Units,
@@ -57,7 +59,7 @@ export function withStarted(
   return limits.map((limit) => withStarts(limit, attempts * (unitsOf(units, limit.name) ?? 0), nowMs));
 }
 
-/** As they are once such a run has begun. */
+/** Returns the limits after a run has started: its units are acquired and counted against the rate limits. */
 export function withBegun(
   limits: readonly SharedLimit[],
   units: Units,
@@ -67,16 +69,16 @@ export function withBegun(
   return withStarted(withTaken(limits, units), units, nowMs, attempts);
 }
 
-/** The first limit that never has as many units as a run wants; undefined: the run can have them once others have ended. */
+/** Returns the first limit that can never satisfy the run, or undefined if the run only needs to wait. */
 export function limitTooSmall(limits: readonly SharedLimit[], wanted: Units | null): SharedLimit | undefined {
   const most = ({ units, rate }: SharedLimit) => Math.min(units, rate?.count ?? units);
   return wanted === null ? undefined : limits.find((limit) => (unitsOf(wanted, limit.name) ?? 0) > most(limit));
 }
 
-/** What a put warns of: such a job would wait in vain. */
+/** Warns, when a job is saved, that it needs more units than a limit can ever provide. */
 export function limitWarnings(limits: readonly SharedLimit[], wanted: Units): readonly string[] {
   const limit = limitTooSmall(limits, wanted);
-  // Whoever sets a limit to 0 holds its jobs back on purpose.
+  // A limit of 0 blocks its jobs deliberately.
   if (limit === undefined || limit.units === 0) return [];
   const { name, units, rate } = limit;
   const isSlow = rate !== undefined && rate.count < units;
@@ -88,13 +90,13 @@ function unitsOf(units: Units, name: string): number | undefined {
   return Object.hasOwn(units, name) ? units[name] : undefined;
 }
 
-/** What a put says of a job that names a limit which is not there; undefined: it names none such. */
+/** Returns an error message if the job refers to a limit that does not exist. */
 export function unknownLimit(limits: readonly SharedLimit[], wanted: Units | null): string | undefined {
   const name = Object.keys(wanted ?? {}).find((candidate) => !limits.some((limit) => limit.name === candidate));
   return name && `limits.${name}: there is no such limit: carillon limit set ${name} <units> makes one`;
 }
 
-/** `sign` -1: they are given back. */
+/** Acquires the units, or releases them if `sign` is -1. */
 export function withTaken<Limit extends Omit<SharedLimit, 'units'>>(
   limits: readonly Limit[],
   units: Units,

@@ -1,6 +1,6 @@
-/** Sizes as Dkron reads them for `mem_limit`: `512MB`, `1.5 GB`; each unit is 1,024 of the one below it. */
+/** Parses and formats sizes like Dkron's `mem_limit`: `512MB`, `1.5 GB`. Units are powers of 1,024. */
 
-/** In whole bytes, above 0; undefined for anything else. */
+/** Returns a positive whole number of bytes, or undefined if the text is invalid. */
 export function parseSize(text: string): number | undefined {
   const match = /^([0-9]{1,15}(?:\.[0-9]{1,15})?) ?([kmgt]?)b?$/i.exec(text.trim());
   if (match === null) return undefined;
@@ -9,7 +9,7 @@ export function parseSize(text: string): number | undefined {
   return bytes > 0 && Number.isSafeInteger(bytes) ? bytes : undefined;
 }
 
-/** In the largest unit that leaves a whole number. */
+/** Uses the largest unit that keeps the number whole. */
 export function formatSize(bytes: number): string {
   let amount = bytes;
   let unit = 0;

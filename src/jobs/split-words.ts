@@ -1,10 +1,10 @@
 /**
- * Splits a command line into words as a shell would, without running one: blanks separate, `'…'` keeps all, `"…"` keeps
- * all but `\"`, `\\`, `\$` and `` \` ``, a backslash keeps the next character. Nothing is expanded. Undefined where a
- * quote is not closed or a backslash ends the line.
+ * Splits a command line into words like a shell, without running one. Whitespace separates words, `'…'` is literal,
+ * `"…"` is literal except for `\"`, `\\`, `\$` and `` \` ``, and a backslash escapes the next character. Nothing is
+ * expanded. Returns undefined for an unclosed quote or a trailing backslash.
  *
- * An operator of a shell ends the line, as in Dkron: a `> /dev/null` that has done nothing there for years must not become
- * files that a program is to remove.
+ * A shell operator ends the line, as in Dkron. Otherwise a `> /dev/null` that Dkron has ignored for years would turn
+ * into arguments, such as files to delete.
  */
 export function splitWords(line: string): SplitLine | undefined {
   const words: string[] = [];
@@ -33,7 +33,7 @@ export function splitWords(line: string): SplitLine | undefined {
       word = '';
       isInWord = false;
     } else if (OPERATORS.has(character)) {
-      // The `2` of `2>` is part of it.
+      // The `2` in `2>` belongs to the operator.
       if (isInWord && !(character === '>' && /^[0-9]+$/.test(word))) words.push(word);
       return { words, operator: character };
     } else {
@@ -48,7 +48,7 @@ export function splitWords(line: string): SplitLine | undefined {
 
 export interface SplitLine {
   readonly words: readonly string[];
-  /** Where the line was cut; null where it was read to its end. */
+  /** The operator at which parsing stopped, or null if the whole line was read. */
   readonly operator: string | null;
 }
 
@@ -56,7 +56,7 @@ const BLANKS: ReadonlySet<string> = new Set([' ', '\t', '\n', '\r']);
 const OPERATORS: ReadonlySet<string> = new Set([';', '&', '|', '<', '>']);
 const ESCAPED_IN_QUOTES: ReadonlySet<string> = new Set(['"', '\\', '$', '`']);
 
-/** As a shell reads it as one word. */
+/** Quotes a word for a shell, if necessary. */
 export function quoted(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

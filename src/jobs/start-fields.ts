@@ -1,4 +1,6 @@
-/** Fields of a job that Dkron lacks: what starts a run besides the schedule, and what holds it back. */
+/**
+ * Carillon's own job fields that trigger, delay or block runs: dependencies, events, calendars and enqueue defaults.
+ */
 import { after } from './after-jobs.ts';
 import { field } from './field.ts';
 import { choice, count, duration, flag, type Kind, names, objectOf, text, textUpTo } from './field-kinds.ts';
@@ -19,7 +21,7 @@ const calendarNames = names(
 
 const SECRET_CHARACTERS_MIN = 8;
 
-/** Whoever knows it starts the job, from anywhere that reaches a server. */
+/** Anyone who knows the secret and can reach a server can start the job, so it must not be guessable. */
 const webhookSecret: Kind<string, string> = {
   ...text,
   read(value, field, faults) {

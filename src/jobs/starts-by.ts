@@ -1,30 +1,30 @@
-/** What starts a job besides a hand: the nominal times of its schedule, other jobs, events. All that ask, ask here. */
+/** The single source of truth for what triggers a job automatically: its schedule, parent jobs or events. */
 import type { Job } from './job-fields.ts';
 import type { RunState } from './run.ts';
 
-/** How a run of another job must have ended. One that was missed or stopped has done nothing that others follow. */
+/** The outcomes that a job can require of a parent. A missed or cancelled run satisfies none of them. */
 export const ENDS = ['succeeded', 'failed', 'ended'] as const;
 export type End = (typeof ENDS)[number];
 
-/** The fields that name other jobs, and whether there is a schedule beside them. Absent: at the default. */
+/** The job fields that define triggers. Absent fields have their defaults. */
 export type Starting = Partial<
   Pick<Job, 'parentJob' | 'after' | 'afterAny' | 'schedule' | 'webhookSecret' | 'natsSubjects'>
 >;
 
 export interface StartsBy {
-  /** Whether its schedule names times. A parent takes the place of the schedule, as in Dkron; jobs in `after` do not. */
+  /** Whether the schedule applies. `parent_job` replaces the schedule, as in Dkron; `after` does not. */
   readonly isScheduled: boolean;
-  /** Names of the jobs that start this one when they end, or that its nominal times wait for. */
+  /** The jobs that trigger this one when they finish, or that its scheduled runs wait for. */
   readonly parents: readonly string[];
-  /** How each of them must have ended. */
+  /** The outcome required of each parent. */
   readonly ends: readonly End[];
-  /** The first of them that ends so is enough. */
+  /** Whether any one parent is enough, rather than all. */
   readonly isOneEnough: boolean;
-  /** Calls that know it start the job; '': none do. */
+  /** Empty if the job has no webhook. */
   readonly webhookSecret: string;
-  /** Of NATS: each message on them starts the job. */
+  /** NATS subjects whose messages trigger the job. */
   readonly subjects: readonly string[];
-  /** The start of a machine starts the job on its node. */
+  /** Whether the job runs on a node when that node's machine boots. */
   readonly isOnBoot: boolean;
 }
 type ByTimesAndJobs = Omit<StartsBy, 'webhookSecret' | 'subjects' | 'isOnBoot'>;
@@ -41,7 +41,7 @@ export function startsBy(job: Starting): StartsBy {
     webhookSecret,
     subjects: natsSubjects ?? [],
     isOnBoot: parentJob === '' && ON_BOOT.test(schedule),
-    // Last: Node 20 takes microseconds to add a field behind a spread, and the leader asks this several times for each run.
+    // Keep the spread last: in Node 20, a field after a spread costs microseconds, and this is called often per run.
     ...byTimesAndJobs(job),
   };
 }
@@ -50,7 +50,7 @@ export function isStartedByHandAlone(job: Starting): boolean {
   return startsBy(job).parents.length === 0 && !startsByEvents(job) && BY_HAND.test(job.schedule ?? '');
 }
 
-/** Such a job needs no schedule. */
+/** Whether webhooks or NATS messages trigger the job, in which case it needs no schedule. */
 export function startsByEvents(job: Starting): boolean {
   const { webhookSecret, subjects } = startsBy(job);
   return webhookSecret !== '' || subjects.length > 0;
@@ -58,7 +58,7 @@ export function startsByEvents(job: Starting): boolean {
 
 function byTimesAndJobs({ parentJob = '', after = null, afterAny = false, schedule = '' }: Starting): ByTimesAndJobs {
   if (after !== null) {
-    // As they are stored: `extract`, `load failed`.
+    // The stored form is `extract` or `load failed`.
     const parents = after.map((text) => text.split(' '));
     return {
       isScheduled: !BY_HAND.test(schedule),
@@ -77,8 +77,8 @@ export function fits(end: End, state: RunState): boolean {
 }
 
 /**
- * The parents that a nominal time still needs, which counts their ends from `sinceMs` on. `arrived`: the newest end of each that fitted
- * when it came; the job may need another one by now.
+ * Returns the parents that a scheduled run is still waiting for, counting parent runs since `sinceMs`. `arrived` has
+ * each parent's latest matching result. It is checked again because the job may now require a different outcome.
  */
 export function missingParents(
   job: Starting,
@@ -97,15 +97,14 @@ export function missingParents(
 
 const END_WORDS: Readonly<Record<End, string>> = { succeeded: 'success', failed: 'failure', ended: 'end' };
 
-/** Behind "after": the ends of other jobs that start this one. */
+/** Describes the parent outcomes that trigger the job, as a phrase to follow "after". */
 export function parentWords(job: Starting): string {
   const { isScheduled, parents, ends, isOneEnough } = startsBy(job);
   const words = parents.map((name, place) => `${END_WORDS[ends[place] as End]} of ${name}`);
-  // A nominal time waits for one end of its day, and not for each.
+  // A scheduled run waits for one parent run that day, instead of following each one.
   return `${isOneEnough && !isScheduled ? 'each' : 'the'} ${words.join(isOneEnough ? ' or ' : ' and the ')}`;
 }
 
-/** The field that names its parents. */
 export function parentField({ after = null }: Starting): 'after' | 'parent_job' {
   return after === null ? 'parent_job' : 'after';
 }

@@ -1,6 +1,6 @@
 /**
- * The zones that a node works with: those of Node, or those of the system where its data are newer. Governments change their clocks
- * more often than people renew Node, and `apt upgrade` renews the package tzdata.
+ * Loads time zones from the system's tzdata if it is newer than Node's built-in data. Governments change time zone
+ * rules more often than people upgrade Node, while `apt upgrade` keeps tzdata current.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,19 +8,19 @@ import { canonicalZone, createIntlZones, keepingTables } from './intl-zones.ts';
 import { parseTzif } from './tzif.ts';
 import { isNewerData, type Zones } from './zone.ts';
 
-/** `TZDIR` names the directory for all programs of a Linux system. */
+/** `TZDIR` is the standard override for the zoneinfo directory. */
 export function openZones(directory = process.env['TZDIR'] || '/usr/share/zoneinfo'): Zones {
   const ofNode = createIntlZones();
   const version = versionIn(directory);
   if (version === undefined || !isNewerData(version, ofNode.version)) return ofNode;
-  // All at once, for the files may be replaced while the node runs: a megabyte, in some 20 ms.
+  // Read all files now (1 MB, about 20 ms), because they may be replaced while the node is running.
   const files = readFiles(directory);
   const names = new Map([...files.keys()].map((name) => [name.toLowerCase(), name]));
   const renamed = new Map<string | undefined, string>();
-  /** One for each zone that has several. Node still has names of old for some, whose files may not be there. */
+  /** Maps aliases to one name per zone. Node uses obsolete names for some zones, and those files may be missing. */
   const nameOf = (zone: string): string | undefined => {
     const name = canonicalZone(zone);
-    // New zones stand in the files alone.
+    // New zones exist only in the files.
     if (name === undefined) return names.get(zone.toLowerCase());
     if (files.has(name)) return name;
     if (renamed.size === 0) for (const known of files.keys()) renamed.set(canonicalZone(known), known);
@@ -36,7 +36,7 @@ export function openZones(directory = process.env['TZDIR'] || '/usr/share/zonein
 
 const NOTHING = new Uint8Array();
 
-/** Debian and Alpine have the one file, macOS and FreeBSD the other. */
+/** Debian and Alpine have the first file; macOS and FreeBSD have the second. */
 const VERSION_FILES = ['tzdata.zi', '+VERSION'];
 
 function versionIn(directory: string): string | undefined {
@@ -51,7 +51,7 @@ function readText(path: string): string {
   return Buffer.from(readBytes(path) ?? NOTHING).toString('latin1');
 }
 
-/** Undefined where it is not there, or not for this user: Node's data are used in its place. */
+/** Returns undefined if the file is missing or unreadable, in which case Node's data is used. */
 function readBytes(path: string): Uint8Array | undefined {
   try {
     return readFileSync(path);
@@ -60,7 +60,7 @@ function readBytes(path: string): Uint8Array | undefined {
   }
 }
 
-/** By the names of their zones. `posix` has the same once more, `right` counts leap seconds. */
+/** Returns the files by zone name. Skips `posix` (duplicates) and `right` (with leap seconds). */
 function readFiles(directory: string): ReadonlyMap<string, Uint8Array> {
   const files = new Map<string, Uint8Array>();
   const read = (folder: string): void => {

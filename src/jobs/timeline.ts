@@ -1,11 +1,12 @@
 /**
- * Whether a job may run at a time. All of time lies in stretches, each with one verdict; here a job that is paused:
+ * Decides whether a job may run at a given time. The timeline is divided into periods with one verdict each. For a
+ * paused job:
  *
  *        not-yet          paused              runs               expired
  *   ───────────────┤──────────────────┤──────────────────┤────────────────────
  *              starts_at       end of the pause      expires_at
  *
- * All that ask for it read this line: the leader, which writes outcomes by it, as well as previews, counts and answers to clients.
+ * The leader's recorded outcomes, previews, counts and API responses all use this module, so they always agree.
  */
 import { type Closures, closedAt } from './closures.ts';
 import type { FireReason } from './fire.ts';
@@ -15,26 +16,26 @@ export type Verdict =
   | Extract<FireReason, 'not-yet' | 'expired' | 'disabled' | 'restored' | 'calendar' | 'paused'>;
 
 export interface Timeline {
-  /** One at it runs. */
+  /** Inclusive. */
   readonly startsAtMs: number | null;
-  /** One at it runs. */
+  /** Inclusive. */
   readonly expiresAtMs: number | null;
   readonly disabled?: boolean;
-  /** Up to then nobody knows what has run, since a backup was restored. */
+  /** Up to this time it is unknown what ran, because a backup was restored. */
   readonly restoredUntilMs?: number;
   readonly closures?: Closures;
-  /** See `heldUntilMs`. */
+  /** The last paused millisecond. */
   readonly pausedUntilMs?: number;
 }
 
-/** The times in (from, to], in whole ms. */
+/** The range (from, to], in whole milliseconds. */
 export interface Stretch {
   readonly fromMs: number;
   readonly toMs: number;
   readonly verdict: Verdict;
 }
 
-/** Of one time, and up to when the same is so at least. */
+/** Returns the verdict at `atMs`, which holds at least until `untilMs`. */
 export function verdictAt(timeline: Timeline, atMs: number): { readonly verdict: Verdict; readonly untilMs: number } {
   const { startsAtMs, expiresAtMs, disabled, restoredUntilMs, closures, pausedUntilMs } = timeline;
   const endMs = expiresAtMs ?? Number.POSITIVE_INFINITY;

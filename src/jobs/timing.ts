@@ -1,4 +1,4 @@
-/** When a job fires: its schedule, zone and limits seen together. What a put refuses here, a preview refuses as well. */
+/** Validates a job's schedule, time zone and active period together. Saving and previewing a job share these checks. */
 import type { Fault } from '../base/errors.ts';
 import { readAfter } from './after.ts';
 import { CATCH_UP_WINDOW_MS } from './catch-up.ts';
@@ -17,21 +17,21 @@ import { mistakableZoneWarning, oldZoneWarning, ZONE, zoneMistake } from './zone
 
 export interface TimingContext {
   readonly zones: Zones;
-  /** The cluster's, for jobs that name none. */
+  /** The cluster default, for jobs without a time zone. */
   readonly defaultZone: string;
   readonly nowMs: number;
 }
 
 export interface Timing {
   readonly faults: readonly Fault[];
-  /** null where the schedule has a fault, and for a child, which has none. */
+  /** Null if the schedule is invalid, or if the job is triggered only by its parents. */
   readonly schedule: Schedule | null;
   readonly zone: ZoneTable;
 }
 
 type TimedJob = Pick<Job, 'timezone' | 'clockChange'> & Timed['job'];
 
-/** The zone in which a schedule is read: that of its prefix, else the job's, else the cluster's. */
+/** Returns a schedule's time zone: its `TZ=` prefix, else the job's zone, else the cluster default. */
 export function zoneOf(schedule: Schedule, timezone: string, defaultZone: string): string {
   const prefix = schedule.type === 'cron' ? schedule.zone : null;
   if (prefix !== null) return prefix;
@@ -39,9 +39,9 @@ export function zoneOf(schedule: Schedule, timezone: string, defaultZone: string
 }
 
 /**
- * As servers of all builds read it. `@at` with a time on the clock of its zone gets the offset, so that it stays what was meant whatever
- * becomes of the zone. `@every 1d` becomes `@every 24h`, and Dkron's
- * `@after` becomes `@at` with `catch_up`.
+ * Normalises the schedule to a form that all server versions can parse. A local `@at` time gets its UTC offset, so that
+ * later zone changes do not move it. `@every 1d` becomes `@every 24h`, and Dkron's `@after` becomes `@at` with
+ * `catch_up`.
  */
 export function withStoredSchedule<Zoned extends Pick<Job, 'schedule' | 'timezone'>>(
   job: Zoned,
@@ -54,12 +54,12 @@ export function withStoredSchedule<Zoned extends Pick<Job, 'schedule' | 'timezon
   if (inGo !== undefined && inGo !== interval) return { ...job, schedule: `${before}${inGo}` };
   const { time, table } = timeOnClock(job, context) ?? {};
   const atMs = table && readInstantIn(time ?? '', table);
-  // The check says what is wrong.
+  // Validation reports the error later.
   if (table === undefined || typeof atMs !== 'number') return job;
   return { ...job, schedule: `@at ${writeInstantIn(atMs, table)}` };
 }
 
-/** Of `@at` without an offset. */
+/** Warns if a DST transition skips or repeats the local time of an `@at` schedule. */
 export function oddAtWarnings(
   job: Pick<Job, 'schedule' | 'timezone'>,
   context: Pick<TimingContext, 'zones' | 'defaultZone'>,
@@ -89,7 +89,7 @@ export function checkTiming(job: TimedJob, { zones, defaultZone }: TimingContext
 
   const mistake = job.timezone === '' ? undefined : zoneMistake(zones, job.timezone);
   if (mistake !== undefined) faults.push({ field: 'timezone', value: job.timezone, allowed: ZONE, message: mistake });
-  // A child may carry a schedule, which then has no effect, as in Dkron; but not one that cannot be read.
+  // As in Dkron, a child job may have a schedule that is ignored. It must still be valid.
   const { isScheduled } = startsBy(job);
   if (job.schedule !== '' || isScheduled) {
     const parsed = parseSchedule(job.schedule, job.name);
@@ -98,7 +98,7 @@ export function checkTiming(job: TimedJob, { zones, defaultZone }: TimingContext
       const name = zoneOf(parsed.schedule, job.timezone, defaultZone);
       const table = zones.table(name);
       if (table !== undefined) zone = table;
-      // The cluster keeps its default as it was stored, also under a name that is refused today.
+      // The cluster's stored default zone stays valid, even under a name that new jobs may not use.
       const isKept = name === job.timezone || (name === defaultZone && table !== undefined);
       const nameMistake = isKept ? undefined : zoneMistake(zones, name);
       if (nameMistake !== undefined) {
@@ -116,12 +116,12 @@ export function checkTiming(job: TimedJob, { zones, defaultZone }: TimingContext
   return { faults, schedule, zone };
 }
 
-/** What an operator should not overlook, of a job without faults. */
+/** Returns warnings about the schedule of a valid job. */
 export function timingWarnings(job: TimedJob, timing: Timing, context: TimingContext): readonly string[] {
   const { schedule } = timing;
   const isOver = !startsBy(job).isScheduled && job.expiresAtMs !== null && job.expiresAtMs < context.nowMs;
   if (isOver) return ['expires_at has passed: the job does not run after its parent'];
-  // `@manually` never means to fire.
+  // `@manually` is not meant to fire.
   if (schedule === null || schedule.type === 'manual') return [];
   const warnings = [neverFiring(job, schedule, timing.zone, context.nowMs)];
   if (schedule.type === 'cron') {
@@ -144,19 +144,19 @@ export function pastTimeWarning(schedule: string): string {
 function neverFiring(job: TimedJob, schedule: Schedule, zone: ZoneTable, nowMs: number): string | undefined {
   const atMs = schedule.type === 'at' ? schedule.atMs : Number.POSITIVE_INFINITY;
   if (atMs <= nowMs - CATCH_UP_WINDOW_MS) return pastTimeWarning(job.schedule);
-  // A time of the last minute runs too.
+  // A time within the last minute still runs.
   const fromMs = Math.min(nowMs, atMs - 1);
   const afterMs = Math.max(fromMs, (job.startsAtMs ?? fromMs) - 1);
-  // An interval always comes; when is known once it has its anchor.
+  // An interval always fires eventually, but its times are unknown until it has an anchor.
   const nextMs = schedule.type === 'every' ? afterMs : nextInstant(schedule, { zone, anchorMs: 0 }, afterMs);
   if (nextMs !== null && nextMs <= (job.expiresAtMs ?? nextMs)) return undefined;
   return `the schedule '${job.schedule}' never fires${nextMs === null ? '' : ' before expires_at'}`;
 }
 
 /**
- * With both day fields given, one of them has to fit: here, in Dkron and in cron. But for the cron of most systems a field
- * that begins with a star counts as not given, also with a step, and then both have to fit: `*\/2 * 1` are there the
- * Mondays with an odd date.
+ * Warns if standard cron would combine the two day fields differently. If both are restricted, Carillon, Dkron and cron
+ * all require only one to match. But most crons treat any field that starts with a star as unrestricted, even with a
+ * step, and then require both: there, `*\/2 * 1` means Mondays with an odd date.
  */
 function otherDaysInCron(text: string, { eitherDay }: CronLine): string | undefined {
   if (text.includes('@') || needsLevel9(text)) return undefined;
@@ -167,17 +167,17 @@ function otherDaysInCron(text: string, { eitherDay }: CronLine): string | undefi
   return `'${text}' fires on days that fit ${here} of '${dayOfMonth}' and '${weekday}', as in Dkron: cron takes those that fit ${there}`;
 }
 
-/** What a change of the clock does to a cron line: times in the hour that it leaves out, or that it shows twice. */
+/** A DST transition that skips or repeats scheduled times. */
 export interface ClockChange {
   readonly atMs: number;
-  /** Whether the clock is set forward, so that the times do not exist. Otherwise they come twice. */
+  /** True if the clock moves forward and skips the times; false if it repeats them. */
   readonly isForward: boolean;
-  /** The first time of the line in the changed hour, in ms as a clock of UTC would show it. */
+  /** The first affected local time, read as if it were UTC. */
   readonly localMs: number;
   readonly count: number;
 }
 
-/** Changes in (from, to] that concern the lines. */
+/** Returns the transitions in (from, to] that affect the expressions. */
 export function clockChanges(lines: CronLines, zone: ZoneTable, fromMs: number, toMs: number): readonly ClockChange[] {
   return zone.transitionsMs.flatMap((atMs) => {
     if (atMs <= fromMs || atMs > toMs) return [];
@@ -192,8 +192,8 @@ export function clockChanges(lines: CronLines, zone: ZoneTable, fromMs: number, 
 }
 
 /**
- * Cron runs a daily job once on the days of a change. Here, as in Dkron, a time that does not exist is left out, and one
- * that comes twice fires twice. Nothing is said of lines that have other times on these days.
+ * Cron runs a daily job once on the day of a DST transition. By default, Carillon skips missing times and fires
+ * repeated times twice, as Dkron does. There is no warning if the schedule also has unaffected times on that day.
  */
 function clockChangeWarning(lines: CronLines, zone: ZoneTable, fromMs: number, toMs: number): string | undefined {
   const changes = clockChanges(lines, zone, fromMs, Math.min(toMs, fromMs + YEAR_MS)).filter(({ localMs, count }) => {

@@ -1,19 +1,19 @@
 /**
- * The files in which systems keep the IANA data (RFC 9636): the changes of a zone's offset up to some year, then a rule for all years
- * after it, such as `CET-1CEST,M3.5.0,M10.5.0/3`.
+ * Parses TZif files (RFC 9636), in which systems store IANA time zone data: a list of offset transitions, followed by a
+ * rule for all later years, such as `CET-1CEST,M3.5.0,M10.5.0/3`.
  */
 import { dayNumberOf, daysInMonth } from './civil-date.ts';
 import type { ZoneTable } from './zone.ts';
 
-/** Tables of zones reach from the one year to the other, wherever their data come from. */
+/** The range of years that zone tables cover, whatever their source. */
 export const FIRST_YEAR = 1970;
 export const LAST_YEAR = 2100;
 
-/** Undefined for bytes that are no such file, or count leap seconds. */
+/** Returns undefined if the file is invalid or includes leap seconds. */
 export function parseTzif(zone: string, bytes: Uint8Array): ZoneTable | undefined {
   const data = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const first = readHeader(data, 0);
-  // The first block has 32 bits for a time, and is there for old readers.
+  // Skip the first block, which has 32-bit times for old readers.
   const header = first && readHeader(data, first.dataAt + blockLength(first, 4));
   if (header === undefined || header.leaps > 0 || header.types === 0) return undefined;
   const { dataAt, times, types } = header;
@@ -35,7 +35,7 @@ interface Header {
   readonly times: number;
   readonly types: number;
   readonly leaps: number;
-  /** Bytes of what is of no use here. */
+  /** The size in bytes of the sections that are not needed here. */
   readonly rest: number;
 }
 
@@ -43,7 +43,7 @@ const DAY_MS = 86_400_000;
 const HEADER_BYTES = 44;
 
 function readHeader(data: DataView, at: number): Header | undefined {
-  // "TZif", with a second block from version 2 on.
+  // Require the magic "TZif" and version 2 or later, which has the 64-bit block.
   if (at + HEADER_BYTES > data.byteLength || data.getUint32(at) !== 0x545a6966) return undefined;
   if (data.getUint8(at + 4) < 0x32) return undefined;
   const [isUt = 0, isStandard = 0, leaps = 0, times = 0, types = 0, characters = 0] = Array.from(
@@ -62,7 +62,7 @@ interface Change {
   readonly offsetMs: number;
 }
 
-/** Without what changes only a name, and from the first year on. */
+/** Drops transitions before `FIRST_YEAR`, and those that change only the abbreviation. */
 function tableOf(zone: string, changes: readonly Change[]): ZoneTable {
   const fromMs = dayNumberOf(FIRST_YEAR, 1) * DAY_MS;
   const transitionsMs: number[] = [];
@@ -82,12 +82,12 @@ const TIME = '[+-]?\\d{1,3}(?::\\d\\d){0,2}';
 const DATE = `(?:M\\d{1,2}\\.\\d\\.\\d|J?\\d{1,3})(?:/${TIME})?`;
 const RULE = new RegExp(`^${NAME}(${TIME})(?:${NAME}(${TIME})?,(${DATE}),(${DATE}))?$`);
 
-/** What the rule says of the years that have no changes of their own. */
+/** Expands the footer rule into the transitions after `afterMs`. */
 function changesByRule(rule: string, afterMs: number): readonly Change[] {
   const [, standard = '', summer, begin, end] = RULE.exec(rule) ?? [];
-  // Without summer time all stays as the last change has left it.
+  // Without DST, the last offset stays in effect.
   if (begin === undefined || end === undefined) return [];
-  // POSIX counts offsets from local time to UTC.
+  // POSIX offsets have the opposite sign: UTC minus local time.
   const standardMs = 0 - secondsOf(standard) * 1_000;
   const summerMs = summer === undefined ? standardMs + 3_600_000 : 0 - secondsOf(summer) * 1_000;
   const changes: Change[] = [];
@@ -96,11 +96,11 @@ function changesByRule(rule: string, afterMs: number): readonly Change[] {
     changes.push({ atMs: localMsOf(end, year) - summerMs, offsetMs: standardMs });
   }
   const sorted = changes.filter(({ atMs }) => atMs > afterMs).sort((left, right) => left.atMs - right.atMs);
-  // Summer time that never ends does so, and begins again, at one moment of each year.
+  // Permanent DST is encoded as ending and restarting at the same instant each year.
   return sorted.filter(({ atMs }, index) => sorted[index + 1]?.atMs !== atMs);
 }
 
-/** As if the clock were that of UTC. */
+/** Returns the local time, read as if it were UTC. */
 function localMsOf(date: string, year: number): number {
   const [day = '', time = '2'] = date.split('/');
   return dayOf(day, year) * DAY_MS + secondsOf(time) * 1_000;
@@ -109,7 +109,7 @@ function localMsOf(date: string, year: number): number {
 function dayOf(date: string, year: number): number {
   const newYear = dayNumberOf(year, 1);
   if (!date.startsWith('M')) {
-    // `J60` is 1 March in each year, `59` the day after 58 others.
+    // `J60` is always 1 March (leap days are not counted); a plain `59` is a zero-based day of the year.
     const number = Number(date.replace('J', ''));
     if (!date.startsWith('J')) return newYear + number;
     return newYear + number - (number > 59 && daysInMonth(year, 2) === 29 ? 0 : 1);

@@ -1,7 +1,4 @@
-/**
- * Variables of `shell` jobs as the text that the executor reads: `A=1,B=2` as in Dkron, or a JSON object if a value holds a
- * comma.
- */
+/** Parses and formats the `env` option: `A=1,B=2` as in Dkron, or a JSON object if a value contains a comma. */
 import type { Json } from './field-kinds.ts';
 
 export type Variables = Readonly<Record<string, string>>;
@@ -9,7 +6,7 @@ export type Variables = Readonly<Record<string, string>>;
 export const VARIABLE_NAME = /^[A-Za-z_][A-Za-z0-9_]*$/;
 export const VARIABLE_NAMES = 'a name of letters, digits and _, which begins with no digit';
 
-/** A text is the part that cannot be read. */
+/** On a parse error, returns the offending fragment. */
 export function readVariables(text: string): Variables | string {
   if (isObjectText(text)) return readObject(text);
   const pairs: [string, string][] = [];
@@ -25,29 +22,29 @@ export function readVariables(text: string): Variables | string {
   return Object.fromEntries(pairs);
 }
 
-/** The form with commas between wherever that can hold the values: clients of Dkron and earlier nodes read no other one. */
+/** Prefers the comma-separated form, which is the only one that Dkron clients and older nodes can parse. */
 export function writeVariables(variables: Variables): string {
   const pairs = Object.entries(variables);
   const isPlain = pairs.every((pair) => isVariable(pair) && !pair[1].includes(','));
   return isPlain ? pairs.map(([name, value]) => `${name}=${value}`).join() : JSON.stringify(variables);
 }
 
-/** One text of several; the last value of a name counts. */
+/** Merges several `env` texts. The last value of a name wins. */
 export function joinVariables(...texts: readonly string[]): string {
   const given = texts.filter((text) => text.trim() !== '');
   if (given.length < 2 || !given.some(isObjectText)) return given.join();
   const all = given.map(readVariables);
-  // The executor refuses a text that cannot be read, and says why.
+  // Pass an invalid text through, so that the executor rejects it with a proper error.
   const unreadable = given.find((_text, place) => typeof all[place] === 'string');
   return unreadable ?? writeVariables(Object.fromEntries(all.flatMap((variables) => Object.entries(variables))));
 }
 
-/** Whether only nodes of feature level 7 can read the text. */
+/** Whether the text is in the JSON form, which needs feature level 7. */
 export function isObjectText(text: string): boolean {
   return text.trimStart().startsWith('{');
 }
 
-/** The text for an object of variables, or for a list such as `["A=1"]`. Any other value stays as it is, to be refused. */
+/** Converts an object, or a list such as `["A=1"]`, to text. Other values are returned unchanged and rejected later. */
 export function variablesText(value: Json): Json {
   if (value === null || typeof value !== 'object') return value;
   const pairs: readonly (readonly [string, Json])[] = Array.isArray(value) ? value.map(pairOf) : Object.entries(value);

@@ -1,17 +1,16 @@
 /**
- * A cron line on a wall clock that never jumps: which local seconds fit it. Local time is counted in seconds since
- * 1970-01-01T00:00 of that clock. `wall-lines.ts` takes several lines together, and `next.ts` lays them over a zone's stretches
- * of constant offset.
+ * Matches one cron expression against local time, ignoring DST. Local time is in seconds since 1970-01-01T00:00 on the
+ * local clock. `wall-lines.ts` combines several expressions, and `next.ts` maps the results to a time zone.
  *
- * Nothing here walks seconds or days: a month's fitting days are one integer, so a search costs at most one step a
- * month, and a count as well.
+ * Nothing here iterates over seconds or days. A month's matching days are one bit set, so searching and counting take
+ * at most one step per month.
  */
 import { bitsBelow, countBits, countOfSixty, nextBit, nextOfSixty, previousBit, previousOfSixty } from './bits.ts';
 import { type CivilDate, DAY_SECONDS, dateOf, daysInMonth } from './civil-date.ts';
 import type { CronLine } from './cron-text.ts';
 import { fittingDays } from './month-days.ts';
 
-/** The first fitting second in [from, limit), or null. */
+/** Returns the first matching second in [from, limit), or null. */
 export function nextFit(line: CronLine, from: number, limit: number): number | null {
   const fromDay = Math.floor(from / DAY_SECONDS);
   let date = dateOf(fromDay);
@@ -31,7 +30,7 @@ export function nextFit(line: CronLine, from: number, limit: number): number | n
   return below((monthStart + bit) * DAY_SECONDS + nextTimeOfDay(line, 0), limit);
 }
 
-/** The last fitting second in [limit, to], or null. */
+/** Returns the last matching second in [limit, to], or null. */
 export function previousFit(line: CronLine, to: number, limit: number): number | null {
   const toDay = Math.floor(to / DAY_SECONDS);
   let date = dateOf(toDay);
@@ -51,7 +50,7 @@ export function previousFit(line: CronLine, to: number, limit: number): number |
   return atLeast((monthStart + bit) * DAY_SECONDS + previousTimeOfDay(line, DAY_SECONDS - 1), limit);
 }
 
-/** How many fitting seconds there are in [from, limit). */
+/** Counts the matching seconds in [from, limit). */
 export function countFits(line: CronLine, from: number, limit: number): number {
   if (limit <= from) return 0;
   const fromDay = Math.floor(from / DAY_SECONDS);
@@ -74,7 +73,7 @@ function doesDayFit(line: CronLine, dayNumber: number): boolean {
   return ((fittingDays(line, date.year, date.month) >>> (date.day - 1)) & 1) === 1;
 }
 
-/** How many days in [fromDay, limitDay) fit. */
+/** Counts the matching days in [fromDay, limitDay). */
 function countDays(line: CronLine, fromDay: number, limitDay: number): number {
   let date = dateOf(fromDay);
   let monthStart = fromDay - (date.day - 1);
@@ -89,7 +88,7 @@ function countDays(line: CronLine, fromDay: number, limitDay: number): number {
   }
 }
 
-/** The first fitting second of a day at or after `from`, or -1. */
+/** Returns the first matching second of the day at or after `from`, or -1. */
 function nextTimeOfDay(line: CronLine, from: number): number {
   const fromHour = Math.floor(from / 3_600);
   let hour = nextBit(line.hours, fromHour);
@@ -108,7 +107,7 @@ function nextTimeOfDay(line: CronLine, from: number): number {
   return hour * 3_600 + nextOfSixty(line.minutes, 0) * 60 + nextOfSixty(line.seconds, 0);
 }
 
-/** The last fitting second of a day at or before `to`, or -1. */
+/** Returns the last matching second of the day at or before `to`, or -1. */
 function previousTimeOfDay(line: CronLine, to: number): number {
   const toHour = Math.floor(to / 3_600);
   let hour = previousBit(line.hours, toHour);
@@ -127,7 +126,7 @@ function previousTimeOfDay(line: CronLine, to: number): number {
   return hour * 3_600 + previousOfSixty(line.minutes, 59) * 60 + previousOfSixty(line.seconds, 59);
 }
 
-/** How many fitting seconds a fitting day has before `limit`, a second of the day. */
+/** Counts the matching seconds before `limit` (a second of the day) on a matching day. */
 export function timesBefore(line: CronLine, limit: number): number {
   const hour = Math.floor(limit / 3_600);
   const minute = Math.floor(limit / 60) % 60;

@@ -1,28 +1,27 @@
-/** Several cron lines on a wall clock. A second that two of them name is one. */
+/** Matches the union of several cron expressions against local time. A second that several match counts once. */
 import { bitsBelow, countBits, countOfSixty, nextBit, nextOfSixty } from './bits.ts';
 import { DAY_SECONDS, dateOf, dayNumberOf, daysInMonth } from './civil-date.ts';
 import type { CronLine } from './cron-text.ts';
 import { fittingDays } from './month-days.ts';
 import { countFits, nextFit, previousFit, timesBefore } from './wall-clock.ts';
 
-/** At least one. */
 export type CronLines = readonly [CronLine, ...(readonly CronLine[])];
 
-/** The first second in [from, limit) that fits a line, or null. */
+/** Returns the first second in [from, limit) that matches any expression, or null. */
 export function nextWallSecond(lines: CronLines, from: number, limit: number): number | null {
   let next: number | null = null;
   for (const line of lines) next = nextFit(line, from, next ?? limit) ?? next;
   return next;
 }
 
-/** The last second in [limit, to] that fits a line, or null. */
+/** Returns the last second in [limit, to] that matches any expression, or null. */
 export function previousWallSecond(lines: CronLines, to: number, limit: number): number | null {
   let previous: number | null = null;
   for (const line of lines) previous = previousFit(line, to, previous ?? limit) ?? previous;
   return previous;
 }
 
-/** How many seconds in [from, limit) fit a line. Costs a step for each month and each set of lines that share a day of it. */
+/** Counts the matching seconds in [from, limit). Takes one step per month and set of expressions that share a day. */
 export function countWallSeconds(lines: CronLines, from: number, limit: number): number {
   if (lines.length === 1) return countFits(lines[0], from, limit);
   if (limit <= from) return 0;
@@ -38,7 +37,7 @@ export function countWallSeconds(lines: CronLines, from: number, limit: number):
     let left = bitsBelow(0x7fffffff, first - 1 + behind - day) & ~bitsBelow(0x7fffffff, first - 1);
     while (left !== 0) {
       const bit = left & -left;
-      // Days on which the same lines fire have as many times.
+      // Days matched by the same expressions have the same number of times.
       const same = fitting.reduce((days, own) => days & ((own & bit) === 0 ? ~own : own), left);
       const shared = lines.filter((_, index) => ((fitting[index] as number) & bit) !== 0);
       const key = shared.map((line) => lines.indexOf(line)).join();
@@ -52,14 +51,14 @@ export function countWallSeconds(lines: CronLines, from: number, limit: number):
   return count;
 }
 
-/** How many times a day has before `limit`, a second of the day. */
+/** Counts the matching seconds on a day before `limit` (a second of the day). */
 function timesOn(lines: CronLines, dayNumber: number, limit: number): number {
   const { year, month, day } = dateOf(dayNumber);
   const isOn = (line: CronLine) => ((fittingDays(line, year, month) >>> (day - 1)) & 1) === 1;
   return countTimes(lines.filter(isOn), limit);
 }
 
-/** The same if these lines fit the day. */
+/** Like `timesOn`, for expressions that are known to match the day. */
 function countTimes(lines: readonly CronLine[], limit: number): number {
   const [line, ...others] = lines;
   if (line === undefined) return 0;

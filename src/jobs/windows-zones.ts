@@ -1,15 +1,14 @@
 /**
- * How Windows calls its time zones, for people who bring such a name. The zones are those that the Unicode CLDR gives as the main
- * one of each; all end in `Standard Time`, but for those of Russia.
+ * Maps Windows time zone names to their primary IANA zone according to the Unicode CLDR, for suggestions in error
+ * messages. All Windows names end in `Standard Time`, except for some Russian ones.
  */
 
-/** Undefined: Windows has no zone of that name. */
 export function zoneOfWindows(name: string): string | undefined {
   const own = name.trim().toLowerCase();
   return / time\b/.test(own) ? WINDOWS_ZONES.get(own.replace(/ (?:standard|daylight) time\b/, '')) : undefined;
 }
 
-/** By their names in small letters, without `Standard Time`. */
+/** Keyed by the lower-case name without `Standard Time`. */
 export const WINDOWS_ZONES: ReadonlyMap<string, string> = new Map(
   Object.entries({
     afghanistan: 'Asia/Kabul',

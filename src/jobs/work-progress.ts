@@ -1,14 +1,14 @@
-/** How far work says that it is. The newest word counts, and nothing of it is stored: whoever wants to know asks the node. A rule. */
+/** Progress reported by user code. The latest report wins. It is never stored, so readers must query the node. */
 export interface WorkProgress {
-  /** 0 to 100; null: unknown. */
+  /** From 0 to 100, or null if unknown. */
   readonly percent: number | null;
-  /** What it is busy with, or ''. */
+  /** The current activity, or ''. */
   readonly text: string;
 }
 
 const TEXT_CHARACTERS_MAX = 200;
 
-/** From whatever a program or function has given. */
+/** Sanitises the values that a program or function reported. */
 export function progressOf(percent: unknown, text?: unknown): WorkProgress {
   const share = typeof percent === 'number' && Number.isFinite(percent) ? Math.round(percent) : null;
   return {
@@ -17,7 +17,7 @@ export function progressOf(percent: unknown, text?: unknown): WorkProgress {
   };
 }
 
-/** For people: `40 %: orders`. */
+/** Formats progress as `40 %: orders`. */
 export function progressText({ percent, text }: WorkProgress): string {
   return [percent === null ? '' : `${percent} %`, text].filter((part) => part !== '').join(': ');
 }

@@ -1,16 +1,17 @@
 /**
- * A function's `input` is any JSON, and is passed on as it was written: JavaScript would round 12345678901234567890, write 1 for 1.0,
- * and sort some keys. Where it would, the text stands beside the value, which builds that do not know the text go by.
+ * Preserves the exact JSON text of a function's `input`. Parsing it in JavaScript would round 12345678901234567890,
+ * turn 1.0 into 1 and reorder some keys. In those cases the text is stored next to the parsed value, which older
+ * versions use instead.
  */
 import { compactJson } from '../base/json-parts.ts';
 import type { Json } from './field-kinds.ts';
 
 type Config = Readonly<Record<string, Json>>;
 
-/** In the stored `executor_config`; clients see the text in the place of `input`. */
+/** The key of the text in the stored `executor_config`. Clients see the text in place of `input`. */
 export const WRITTEN_INPUT = 'input as written';
 
-/** `text`: the JSON that `input` was read from. The command line, which cannot write all numbers, sends the text beside it. */
+/** `text` is the JSON that `input` was parsed from. The CLI cannot serialise all numbers, so it sends the text too. */
 export function withInput(config: Config, input: Json, text: string): Config {
   const { [WRITTEN_INPUT]: sent, ...others } = config;
   const plain = JSON.stringify(input);
@@ -19,7 +20,7 @@ export function withInput(config: Config, input: Json, text: string): Config {
   return { ...others, input, ...(written === plain ? {} : { [WRITTEN_INPUT]: written }) };
 }
 
-/** As JSON. A text that belongs to another value, which a client of an earlier build has changed since, does not count. */
+/** Returns `input` as JSON. Ignores a stored text that no longer matches because an older client changed the value. */
 export function inputText(input: Json, written: Json | undefined): string {
   const text = JSON.stringify(input);
   if (typeof written !== 'string') return text;

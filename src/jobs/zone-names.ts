@@ -1,7 +1,8 @@
 /**
- * Which names a job may give to its zone: those of the IANA data, in any case. Node knows some more of three letters, left over from
- * the first Java. Most of them are read as people mean them, such as `JST`, and bring a warning that names the zone. A few are not:
- * `BST` is Bangladesh to Node, `AST` Alaska. New jobs are refused with these; jobs and settings that have one keep it, with a warning.
+ * Validates time zone names. Any IANA name is accepted, case-insensitively. Node also knows some three-letter names
+ * inherited from early Java. Most of these, such as `JST`, mean what people expect and only cause a warning. A few do
+ * not: to Node, `BST` is Bangladesh and `AST` is Alaska. Those are rejected in new jobs; existing jobs and settings
+ * keep them, with a warning.
  */
 import { nearestName } from '../base/nearest-name.ts';
 import { zoneOfWindows } from './windows-zones.ts';
@@ -9,17 +10,17 @@ import type { Zones } from './zone.ts';
 
 export const ZONE = 'a name of the IANA time zone database, such as Europe/Berlin';
 
-/** Why a zone is refused in a new job; undefined for a name that may be used. */
+/** Returns why a new job may not use the zone, or undefined if it may. */
 export function zoneMistake(zones: Zones, name: string): string | undefined {
   return isMisread(zones, name) ? notKnown(zones, name) : unknownZone(zones, name);
 }
 
-/** Why a zone cannot be read at all: a setting that a node was made with is refused for nothing else. */
+/** Returns an error only if the zone cannot be loaded at all. Existing node settings get only this check. */
 export function unknownZone(zones: Zones, name: string): string | undefined {
   return zones.table(name) === undefined ? notKnown(zones, name) : undefined;
 }
 
-/** For a job, or a cluster's default, that has an abbreviation in place of a zone's name. */
+/** Warns if a job or the cluster default uses an abbreviation instead of a zone name. */
 export function oldZoneWarning(zones: Zones, name: string): string | undefined {
   const read = isOldName(name) ? zones.table(name)?.zone : undefined;
   if (read === undefined) return undefined;
@@ -27,7 +28,7 @@ export function oldZoneWarning(zones: Zones, name: string): string | undefined {
   return `the zone ${name} is read as ${read}, and refused in new jobs: write ${read}, or ${suggestion(zones, name)}`;
 }
 
-/** For names that are right, and often taken for something else. */
+/** Warns about valid names that are often misunderstood. */
 export function mistakableZoneWarning(name: string): string | undefined {
   const [, sign, hours = '0'] = /^Etc\/GMT([+-])([0-9]+)$/i.exec(name) ?? [];
   if (Number(hours) > 0) return `the zone ${name} is ${hours} h ${sign === '+' ? 'behind' : 'ahead of'} UTC`;
@@ -38,14 +39,14 @@ export function mistakableZoneWarning(name: string): string | undefined {
   return withSummerTime && `the zone ${name} has no summer time: ${withSummerTime} has`;
 }
 
-/** All names of three letters in the IANA data. ICU has 25 more, and those below `SystemV/`. */
+/** All three-letter names in the IANA data. ICU adds 25 more, and the `SystemV/` zones. */
 const THREE_LETTERS = /^(?:CET|EET|EST|GMT|HST|MET|MST|PRC|ROC|ROK|UCT|UTC|WET)$/i;
 
 function isOldName(name: string): boolean {
   return (/^[a-z]{3}$/i.test(name) && !THREE_LETTERS.test(name)) || /^SystemV\//i.test(name);
 }
 
-/** Node reads the abbreviation as another zone than people mean, or the name is of no use to anybody. */
+/** Whether Node maps the abbreviation to an unexpected zone, or the name is an obsolete `SystemV/` one. */
 function isMisread(zones: Zones, name: string): boolean {
   if (!isOldName(name)) return false;
   const meant = ABBREVIATIONS.get(name.toUpperCase());
@@ -65,13 +66,13 @@ function suggestion(zones: Zones, name: string): string | undefined {
   return zones.names.find((known) => known.toLowerCase().endsWith(`/${city}`)) ?? nearestName(name, zones.names);
 }
 
-/** `UTC+2` and `+02:00`. The IANA data count the other way round: `Etc/GMT-2` is two hours ahead of UTC. */
+/** Converts `UTC+2` or `+02:00` to an IANA name. IANA inverts the sign: `Etc/GMT-2` is two hours ahead of UTC. */
 function fixedOffset(name: string): string | undefined {
   const [, sign, hours] = /^(?:UTC|GMT)?([+-])0?([1-9]|1[0-4])(?::?00)?$/i.exec(name) ?? [];
   return hours === undefined ? undefined : `Etc/GMT${sign === '+' ? '-' : '+'}${hours}`;
 }
 
-/** What people call their time, where Node has no zone of that name, or that of somebody else. */
+/** Common abbreviations that Node does not know, or maps to a different zone. */
 const ABBREVIATIONS: ReadonlyMap<string, string> = new Map([
   ['ACST', 'Australia/Adelaide'],
   ['AEDT', 'Australia/Sydney'],

@@ -1,32 +1,32 @@
 /**
- * A time zone as stretches of constant offset, and the port through which tables of real zones come
- * (`intl-zones.ts`). All arithmetic of schedules walks such stretches: gaps, repeated hours and skipped days then
- * need no case of their own.
+ * Represents a time zone as periods of constant UTC offset, and defines the port that supplies real zones
+ * (`intl-zones.ts`). Schedule arithmetic walks these periods, so DST gaps, repeated hours and skipped days need no
+ * special cases.
  *
  *   offsetsMs[0] │ offsetsMs[1] │ … │ offsetsMs[n]
- *        transitionsMs[0]  transitionsMs[1]  …        (an instant of change belongs to the stretch after it)
+ *        transitionsMs[0]  transitionsMs[1]  …        (a transition belongs to the period after it)
  */
 export interface ZoneTable {
-  /** In canonical case. Of two names for one zone, Nodes differ in which is canonical: not for replicated state. */
+  /** The canonical name. Node versions disagree on which alias is canonical, so never put it in replicated state. */
   readonly zone: string;
   /** Ascending, whole seconds. */
   readonly transitionsMs: readonly number[];
-  /** Local time minus UTC, whole seconds; one more than there are transitions. */
+  /** Local time minus UTC, in whole seconds. Has one more entry than `transitionsMs`. */
   readonly offsetsMs: readonly number[];
 }
 
 export interface Zones {
-  /** Of the zone data, such as `2025c`. Tables of one version are equal everywhere. */
+  /** The tzdata version, such as `2025c`. Tables of the same version are identical everywhere. */
   readonly version: string;
-  /** Who keeps the data: Node, or a directory of the system. */
+  /** Where the data comes from: Node, or a system directory. */
   readonly source: string;
-  /** Undefined for a zone that the data do not have. Which names a job may use is said by `zone-names.ts`. */
+  /** Returns undefined for an unknown zone. `zone-names.ts` decides which names a job may use. */
   table(zone: string): ZoneTable | undefined;
-  /** Names to suggest: one at least for each zone. */
+  /** Names for suggestions, at least one per zone. */
   readonly names: readonly string[];
 }
 
-/** Whether zone data are newer than others. Data of an unknown version are older than all. */
+/** Compares tzdata versions. An unknown version is older than any known one. */
 export function isNewerData(version: string, than: string): boolean {
   return RELEASE.test(version) && (!RELEASE.test(than) || version > than);
 }
@@ -35,7 +35,7 @@ const RELEASE = /^\d{4}[a-z]$/;
 
 export const UTC: ZoneTable = { zone: 'UTC', transitionsMs: [], offsetsMs: [0] };
 
-/** The index of the stretch that holds an instant. */
+/** Returns the index of the period that contains the instant. */
 export function stretchAt(table: Pick<ZoneTable, 'transitionsMs'>, instantMs: number): number {
   let low = 0;
   let high = table.transitionsMs.length;
@@ -51,12 +51,12 @@ export function stretchOffsetMs(table: ZoneTable, stretch: number): number {
   return table.offsetsMs[stretch] as number;
 }
 
-/** The first instant of a stretch; -Infinity for the first stretch. */
+/** The first instant of a period; -Infinity for the first period. */
 export function stretchStartMs(table: ZoneTable, stretch: number): number {
   return table.transitionsMs[stretch - 1] ?? Number.NEGATIVE_INFINITY;
 }
 
-/** The first instant after a stretch; Infinity for the last one. */
+/** The first instant after a period; Infinity for the last period. */
 export function stretchEndMs(table: ZoneTable, stretch: number): number {
   return table.transitionsMs[stretch] ?? Number.POSITIVE_INFINITY;
 }

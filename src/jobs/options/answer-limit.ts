@@ -1,9 +1,11 @@
-/** How long another server may take with what a job asks of it. */
+/** The `timeout` option of executors that call a remote server. */
 import { TIMEOUT_MS_MAX } from './http-options.ts';
 import { parsed } from './option.ts';
 import { secondsOrDuration } from './option-reader.ts';
 
-/** Seconds, as in Dkron's `http` and `grpc`, or a duration. In ms; for no limit as long as a timer can wait. */
+/**
+ * The `timeout` option for remote calls, in ms. Accepts seconds (as in Dkron) or a duration; 0 means the timer maximum.
+ */
 export const ANSWER_LIMIT = parsed(
   { meaning: 'how long an attempt may take; a number without a unit means seconds', standard: '`30s`' },
   {

@@ -51,7 +51,7 @@ export const CONTAINER = executorKind({
   },
 });
 
-/** A JSON list of texts stays as it is. */
+/** An option that takes a command line, which is split into words, or a JSON list of strings. */
 export function words(about: OptionWords) {
   return parsed(about, { type: 'string', parse: parseWords, allowed: WORDS, otherwise: [] });
 }
@@ -72,7 +72,7 @@ export function environment(about: OptionWords) {
 function parseWords(given: string): readonly string[] | undefined {
   if (given.startsWith('[')) return parseList(given);
   const split = splitWords(given);
-  // No shell reads the line, so an operator would be lost with all behind it.
+  // No shell is involved, so an operator and everything after it would be silently dropped.
   return split === undefined || split.operator !== null ? undefined : split.words;
 }
 

@@ -1,37 +1,37 @@
-/** All that others need to know of a kind of executor: what jobs may say, what one run may say otherwise, what a node needs. */
+/** Describes an executor: the options that jobs can set, what a run can override, and what a node needs to run it. */
 import type { OptionTable } from './option.ts';
 import type { OptionReader } from './option-reader.ts';
 
 export interface ExecutorKind<Table extends OptionTable = OptionTable> {
-  /** On the web page. */
+  /** The name shown in the web UI. */
   readonly label: string;
-  /** For the reference: what a job of this kind does. */
+  /** The description in the reference. */
   readonly meaning: string;
   readonly options: Table;
-  /** The option that says what is to be done. */
+  /** The option that defines the work, such as `command` or `url`. */
   readonly task: string;
-  /** The option that a payload of one run takes the place of; null: no payload can be given. */
+  /** The option that a run's payload replaces, or null if payloads are not supported. */
   readonly payload: Payload | null;
-  /** Whether the field `memory` of a job can bound what runs. */
+  /** Whether the job field `memory` can be enforced. */
   readonly hasMemoryLimit: boolean;
-  /** The npm packages that a node needs for it beside Carillon. */
+  /** Additional npm packages that must be installed on the node. */
   readonly needs?: readonly string[];
-  /** The executor whose other name this is. */
+  /** The executor for which this one is an alias. */
   readonly sameAs?: string;
-  /** What no option says alone. */
+  /** Validation that involves several options. */
   readonly check?: (values: never, reader: OptionReader) => void;
 }
 
 export interface Payload<Name extends string = string> {
   readonly option: Name;
-  /** Options that say the same in another form, and do not count then. */
+  /** Alternative forms of the option, which are ignored when a payload is given. */
   readonly replaces?: readonly Name[];
   readonly isBase64?: true;
-  /** Any JSON as it is, not a text. */
+  /** The payload is any JSON value rather than a string. */
   readonly isJson?: true;
 }
 
-/** `task` and `payload` name options of the table. */
+/** Checks at compile time that `task` and `payload` refer to options in the table. */
 export function executorKind<Table extends OptionTable>(
   kind: ExecutorKind<Table> & {
     readonly task: keyof Table & string;

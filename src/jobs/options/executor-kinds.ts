@@ -1,6 +1,6 @@
 /**
- * Which kinds of executors there are. A new one is an entry here, its description in a file of its own, and the file in
- * `executors/clients/` that does the work.
+ * The registry of built-in executors. To add one, add an entry here, describe it in its own file, and implement it in
+ * `executors/clients/`.
  */
 import { CONTAINER } from './container-kind.ts';
 import type { ExecutorKind } from './executor-kind.ts';
@@ -21,7 +21,7 @@ export const EXECUTORS = {
   function: FUNCTION,
   worker: WORKER,
   container: CONTAINER,
-  // Of Dkron Pro.
+  // Dkron Pro's name.
   docker: { ...CONTAINER, sameAs: 'container' },
   kubernetes: KUBERNETES,
   nats: NATS,
@@ -31,17 +31,17 @@ export const EXECUTORS = {
   gcppubsub: GCPPUBSUB,
 } as const satisfies Readonly<Record<string, ExecutorKind>>;
 
-/** Undefined: a program of the nodes, which knows its options itself, or nothing at all. */
+/** Returns undefined for custom executors, which define their own options, and for unknown names. */
 export function kindOf(executor: string): ExecutorKind | undefined {
   return Object.hasOwn(EXECUTORS, executor) ? EXECUTORS[executor as keyof typeof EXECUTORS] : undefined;
 }
 
-/** A run gives it any JSON in place of its input. */
+/** Whether a run's payload is any JSON value, which replaces the executor's `input`. */
 export function takesJson(executor: string): boolean {
   return kindOf(executor)?.payload?.isJson === true;
 }
 
-/** For messages on nodes that lack an executor: what one needs for it beside Carillon. */
+/** Returns a suffix that explains what a node needs in order to have the executor. */
 export function needsText(executor: string): string {
   if (executor === 'function') return ', which needs --functions-dir there';
   if (executor === 'worker') return ': no program works for this job';

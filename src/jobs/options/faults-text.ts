@@ -1,7 +1,7 @@
 import type { Fault } from '../../base/errors.ts';
 import { Mask } from '../../base/mask.ts';
 
-/** For the output of a run whose options are bad, a line for each, without the values of `masked`. */
+/** Formats invalid options for a run's output, one per line, with the `masked` values hidden. */
 export function faultsText(executor: string, faults: readonly Fault[], masked: readonly string[] = []): string {
   const mask = new Mask(masked);
   const lines = faults.map(({ field, value, allowed, message }) => {

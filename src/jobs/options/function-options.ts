@@ -1,11 +1,11 @@
-/** Options of the `function` executor. */
+/** Parses the options of the `function` and `worker` executors. */
 
 import { parseSize } from '../size.ts';
 import { inputText, WRITTEN_INPUT } from '../written-input.ts';
 import { DURATION, type ExecutorConfig, OptionReader, type OptionsRead, SIZE, timeLimit } from './option-reader.ts';
 
 export interface FunctionOptions {
-  /** Relative to the functions' directory. */
+  /** Relative to `--functions-dir`. */
   readonly module: string;
   readonly exportName: string;
   /** JSON text, or '' for undefined. */
@@ -32,7 +32,7 @@ export function readInput(reader: OptionReader): string {
   const text = inputText(input, reader.json(WRITTEN_INPUT));
   const sizeBytes = Buffer.byteLength(text, 'utf8');
   if (sizeBytes > INPUT_BYTES_MAX) {
-    // The input itself would make the answer as large as what it refuses.
+    // Report the size instead of the value, which would make the response just as large.
     reader.fault('input', `at most ${INPUT_BYTES_MAX} bytes of JSON`, 'is too large', `(${sizeBytes} bytes)`);
   }
   return text;

@@ -32,7 +32,7 @@ export const GCPPUBSUB = executorKind({
   },
 });
 
-/** The web page has no `Buffer`. */
+/** Avoids `Buffer`, which the web UI does not have. */
 function bytesOf(text: string): number {
   return new TextEncoder().encode(text).length;
 }

@@ -3,17 +3,16 @@ import { executorKind } from './executor-kind.ts';
 import { type Headers, parseHeaders } from './http-options.ts';
 import { needed, parsed, text } from './option.ts';
 
-/** A method of a service, and the server that has it. */
 export interface GrpcTarget {
   /** `host:port`. */
   readonly server: string;
   readonly isTls: boolean;
-  /** With its package. */
+  /** Fully qualified, including the package. */
   readonly service: string;
   readonly method: string;
 }
 
-/** By their numbers. */
+/** Indexed by status code. */
 export const GRPC_CODES: readonly string[] = [
   ...['OK', 'CANCELLED', 'UNKNOWN', 'INVALID_ARGUMENT', 'DEADLINE_EXCEEDED', 'NOT_FOUND', 'ALREADY_EXISTS'],
   ...['PERMISSION_DENIED', 'RESOURCE_EXHAUSTED', 'FAILED_PRECONDITION', 'ABORTED', 'OUT_OF_RANGE', 'UNIMPLEMENTED'],
@@ -22,11 +21,11 @@ export const GRPC_CODES: readonly string[] = [
 
 const METADATA =
   'lines of "Name: value" in ASCII, or a JSON list of them; base64 if the name ends in -bin; no Connection, Content-Length and the like';
-/** HTTP/2 has no place for them: a call with one fails or never ends. */
+/** Connection-specific headers are illegal in HTTP/2: a call with one fails or hangs. */
 const OF_CONNECTION =
   /^(connection|content-length|http2-settings|keep-alive|proxy-connection|transfer-encoding|upgrade)$/i;
 
-/** Stands in where there is a fault. */
+/** A placeholder for when validation fails. */
 const NOWHERE: GrpcTarget = { server: '', isTls: false, service: '', method: '' };
 
 export const GRPC = executorKind({
@@ -59,7 +58,7 @@ export const GRPC = executorKind({
   },
 });
 
-/** As grpcurl, a dot may stand before the method too. */
+/** Like grpcurl, accepts a dot as well as a slash before the method. */
 function parseTarget(given: string): GrpcTarget | undefined {
   const match = /^(?:(https?|grpcs?):\/\/)?([^/\s]+:\d+)\/([\w.]+)[/.](\w+)$/i.exec(given);
   if (match === null) return undefined;
@@ -67,7 +66,7 @@ function parseTarget(given: string): GrpcTarget | undefined {
   return { server, isTls: scheme.toLowerCase().endsWith('s'), service, method };
 }
 
-/** gRPC takes less than HTTP. */
+/** gRPC metadata is more restricted than HTTP headers. */
 function parseMetadata(given: string): Headers | undefined {
   const headers = parseHeaders(given);
   const isRight = headers?.every(([name, value]) => {

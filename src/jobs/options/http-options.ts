@@ -1,4 +1,4 @@
-/** Dkron's options of the `http` executor. */
+/** Parses the options of the `http` executor, which are compatible with Dkron's. */
 
 import { PATTERN, type Pattern, parsePattern } from '../go-pattern.ts';
 import {
@@ -24,20 +24,20 @@ export interface HttpOptions {
   readonly url: URL;
   readonly headers: Headers;
   readonly body: string;
-  /** At most what a timer can wait. */
+  /** At most `TIMEOUT_MS_MAX`. */
   readonly timeoutMs: number;
-  /** Empty: every status is a success, as in Dkron. */
+  /** If empty, every status counts as success, as in Dkron. */
   readonly codesExpected: ReadonlySet<number>;
-  /** Checked for being an expression, but run elsewhere: it may take for ever. */
+  /** Only the syntax is checked here. Matching can take arbitrarily long, so it happens elsewhere. */
   readonly bodyPattern: Pattern | null;
   readonly isDebug: boolean;
-  /** The answer is JSON, and the result of the run. */
+  /** The response is JSON and becomes the run's result. */
   readonly isResult: boolean;
   readonly tls: TlsOptions;
 }
 
 const TIMEOUT_MS = 30_000;
-/** Timers count ms in 31 bits, which is nearly 25 days. */
+/** Timers store milliseconds in 31 bits, which is almost 25 days. */
 export const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
 export function readHttpOptions(config: ExecutorConfig): OptionsRead<HttpOptions> {
@@ -52,7 +52,7 @@ export function readHttpOptions(config: ExecutorConfig): OptionsRead<HttpOptions
   const codesExpected = reader.parsed('expectCode', parseCodes, CODES) ?? new Set();
   const bodyPattern = readPattern(reader);
   if (codesExpected.size === 0 && bodyPattern === null) reader.warn(ANY_STATUS);
-  // Any text, `false` too: what Dkron does.
+  // As in Dkron, any non-empty value enables it, even `false`.
   const isDebug = reader.text('debug') !== '';
   const isResult = reader.parsed('result', parseTruth, TRUTH) ?? false;
   const tls = {
@@ -76,7 +76,7 @@ export function parseHeaders(text: string): Headers | undefined {
   const headers: [string, string][] = [];
   for (const line of headerLines(text) ?? [NO_HEADER]) {
     if (line.trim() === '') continue;
-    // At the first colon, so values may hold more of them.
+    // Split at the first colon, since values may contain more.
     const at = line.indexOf(':');
     const name = line.slice(0, Math.max(at, 0)).trim();
     const value = line.slice(at + 1).trim();
@@ -86,7 +86,7 @@ export function parseHeaders(text: string): Headers | undefined {
   return headers;
 }
 
-/** Dkron's documents have a JSON list of lines. People also write an object, or the lines themselves. */
+/** Accepts a JSON list of lines (Dkron's format), a JSON object, or plain lines. */
 function headerLines(text: string): readonly string[] | undefined {
   if (!/^[[{]/.test(text)) return text.split('\n');
   let value: unknown;
@@ -97,7 +97,7 @@ function headerLines(text: string): readonly string[] | undefined {
   }
   const lines: readonly unknown[] = Array.isArray(value)
     ? value
-    : // A header that comes several times has a list of values.
+    : // A repeated header has a list of values.
       Object.entries(value as object).flatMap(([name, own]) =>
         [own].flat().map((one) => (typeof one === 'object' ? one : `${name}: ${one}`)),
       );
@@ -105,14 +105,14 @@ function headerLines(text: string): readonly string[] | undefined {
   return texts.length === lines.length ? texts : undefined;
 }
 
-/** Seconds, as in Dkron, or a duration, for which Dkron takes its default. */
+/** Accepts seconds, as Dkron does, or a duration, which Dkron would replace with its default. */
 function parseTimeout(text: string): number | undefined {
   const timeoutMs = secondsOrDuration(text);
   if (timeoutMs === undefined || !(timeoutMs >= 0 && timeoutMs <= TIMEOUT_MS_MAX)) return undefined;
   return timeoutMs === 0 ? TIMEOUT_MS_MAX : Math.max(1, Math.round(timeoutMs));
 }
 
-/** Dkron searches the text for `200,`, so some lists end in a comma. */
+/** Dkron searches the text for `200,`, so some lists have a trailing comma. */
 function parseCodes(text: string): ReadonlySet<number> | undefined {
   const codes = text.match(/[^\s,;]+/g) ?? [];
   return codes.length > 0 && codes.every((code) => /^[1-5][0-9]{2}$/.test(code))
@@ -129,12 +129,12 @@ function readPattern(reader: OptionReader): Pattern | null {
   return null;
 }
 
-/** Stands in where there is a fault. */
+/** A placeholder for when validation fails. */
 const NO_URL = new URL('http://localhost/');
 const TOKEN = /^[A-Za-z0-9!#$%&'*+.^_`|~-]+$/;
 const METHOD_CHARACTERS_MAX = 20;
 const HEADER_VALUE = /^[\t\x20-\x7e\x80-\xff]*$/;
-/** Is refused. */
+/** An invalid header line, used to make validation fail. */
 const NO_HEADER = ':';
 export const HEADERS = 'lines of "Name: value", or a JSON list of them, such as ["Accept: text/plain"]';
 const TIMEOUT = 'seconds, such as 30, or a duration such as 90s; at most 24 days; 0 for no limit';

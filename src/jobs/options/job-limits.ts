@@ -1,4 +1,6 @@
-/** The limits `timeout` and `memory` of a job, as options of its executor: beside those that it has itself the smaller ones count. */
+/**
+ * Merges the job fields `timeout` and `memory` into the executor options. If both set a limit, the smaller one wins.
+ */
 import type { Job } from '../job.ts';
 import { parseSize } from '../size.ts';
 import { TIMEOUT_MS_MAX } from './http-options.ts';
@@ -10,7 +12,7 @@ export function configWithLimits(job: Job): ExecutorConfig {
   const config = configWithFields(job);
   const hasTimeout = timeoutMs !== null && timeoutMs > 0;
   if (!hasTimeout && memoryBytes === null) return config;
-  // What the shell executor reads first, of the two names that Dkron has for it.
+  // Dkron has two names for this option, and the shell executor prefers `mem_limit`.
   const memory = executor === 'shell' && !isGiven(config['mem_limit']) ? config['memory_limit'] : config['mem_limit'];
   const longestMs = executor === 'http' ? TIMEOUT_MS_MAX : Number.POSITIVE_INFINITY;
   return {
@@ -20,17 +22,17 @@ export function configWithLimits(job: Job): ExecutorConfig {
   };
 }
 
-/** Of an attempt; undefined: the job sets none, or none that can be read. */
+/** Returns the timeout of an attempt, or undefined if the job has no valid one. */
 export function timeLimitMs(job: Job): number | undefined {
   return durationOf(configWithLimits(job)['timeout']);
 }
 
-/** 0 and what cannot be read are no limit. */
+/** Zero and invalid values mean no limit. */
 function smaller(limit: number, own: number | undefined): number {
   return own === undefined || own <= 0 ? limit : Math.min(limit, own);
 }
 
-/** The `http` executor also reads seconds without a unit. */
+/** The `http` executor also accepts a bare number of seconds. */
 function durationOf(option: unknown): number | undefined {
   return isGiven(option) ? secondsOrDuration(option.trim()) : undefined;
 }

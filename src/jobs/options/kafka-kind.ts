@@ -3,7 +3,7 @@ import { executorKind } from './executor-kind.ts';
 import { needed, type OptionValues, parsed, text, truth } from './option.ts';
 import type { OptionReader } from './option-reader.ts';
 
-/** By the names that Dkron has for them, and those of Kafka in small letters without dashes. */
+/** Keyed by Dkron's names, and by Kafka's names in lower case without dashes. */
 const MECHANISMS = {
   sha256: 'SCRAM-SHA-256',
   scramsha256: 'SCRAM-SHA-256',
@@ -59,7 +59,7 @@ export const KAFKA = executorKind({
   check({ saslUsername, saslPassword, saslMechanism }: OptionValues<typeof options>, reader: OptionReader) {
     const isNamed = saslUsername !== '' && saslPassword !== '';
     if (isNamed && saslMechanism === null) reader.fault('saslMechanism', MECHANISMS_ALLOWED, 'saslUsername needs it');
-    // As in Dkron.
+    // Only a warning, because Dkron also accepts one without the other.
     if (!isNamed && saslUsername + saslPassword !== '')
       reader.warn('saslUsername and saslPassword have no effect without each other');
   },

@@ -50,7 +50,7 @@ export const KUBERNETES = executorKind({
 
 const KINDS = new Set(['Job', 'CronJob']);
 
-/** Undefined: only the node can read it. */
+/** Returns undefined if the kind cannot be determined here. The node parses the manifest in full. */
 function kindIn(manifest: string): string | undefined {
   const [, inYaml] = /^kind:[ \t]*["']?(\w+)/m.exec(manifest) ?? [];
   if (inYaml !== undefined || !manifest.trimStart().startsWith('{')) return inYaml;

@@ -1,4 +1,4 @@
-/** The variables of templates in messages and processors. Dkron's come first, and have its names. */
+/** Template options for notifications and output processors. The first variables are Dkron's, under the same names. */
 import { CodedError } from '../../base/errors.ts';
 import { parseTemplate, type Template } from '../../base/template.ts';
 import { insideJson } from '../../base/template-functions.ts';
@@ -29,20 +29,20 @@ const SAMPLE = Object.fromEntries(NAMES.map((name) => [name, name === 'Success' 
 
 export type Written = (variables: Variables) => string;
 
-/** Text into which variables go as they are. */
+/** A template whose variables are inserted without escaping. */
 export function textTemplate(words: OptionWords): Option<Written | null> {
   return template(words, TEMPLATE, (text) => writer(parseTemplate(text, NAMES)));
 }
 
 export interface Body {
-  /** Its media type. */
+  /** The media type. */
   readonly type: string;
   readonly write: Written;
 }
 
 /**
- * Where the template is JSON, it stays JSON whatever the variables hold. Slack also reads a form, `payload={…}`, which Dkron's manual
- * shows.
+ * A request body template. If it is JSON, variables are escaped so that it stays valid. The form `payload={…}`, which
+ * Dkron's manual shows for Slack, is also supported.
  */
 export function bodyTemplate(words: OptionWords): Option<Body | null> {
   return template(words, TEMPLATE, (text) => {
@@ -56,7 +56,7 @@ export function bodyTemplate(words: OptionWords): Option<Body | null> {
   });
 }
 
-/** An address, whose host no variable can change. */
+/** A URL template. Variables cannot change the host. */
 export function addressTemplate(words: OptionWords): Option<(variables: Variables) => URL> {
   const option = template(words, ADDRESS, (text) => {
     const parsed = parseTemplate(text.trim(), NAMES);
@@ -67,14 +67,14 @@ export function addressTemplate(words: OptionWords): Option<(variables: Variable
   return needed({ ...option, read: (reader, name) => option.read(reader, name) ?? (() => NOWHERE) });
 }
 
-/** The name before the value of a form. */
+/** Matches the field name at the start of a form body. */
 const FORM = /^\s*[\w-]+=/;
 const TEMPLATE = 'a template';
 const ADDRESS = 'an address that begins with http:// or https://; variables may stand behind its host';
-/** Stands in where there is a fault. */
+/** A placeholder for when validation fails. */
 const NOWHERE = new URL('http://localhost/');
 
-/** Null where there is none. `parse` throws `invalid` with what is wrong. */
+/** The value is null if the option is unset. `parse` reports errors by throwing `invalid`. */
 function template<Value>(words: OptionWords, allowed: string, parse: (text: string) => Value): Option<Value | null> {
   return {
     ...words,

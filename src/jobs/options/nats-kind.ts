@@ -3,7 +3,7 @@ import { ANSWER_LIMIT } from './answer-limit.ts';
 import { executorKind } from './executor-kind.ts';
 import { choice, needed, parsed, text } from './option.ts';
 
-/** Stands in where there is a fault. */
+/** A placeholder for when validation fails. */
 const NOWHERE: NatsUrl = { servers: [] };
 
 export const NATS = executorKind({
@@ -55,13 +55,13 @@ export const NATS = executorKind({
   },
 });
 
-/** Clients of NATS also take `host:port`. */
+/** Like NATS clients, also accepts a bare `host:port`. */
 function parseServers(given: string): NatsUrl | undefined {
   const parts = given.split(',').filter((part) => part.trim() !== '');
   return parseNatsUrl(parts.map((part) => (part.includes('://') ? part : `nats://${part.trim()}`)).join(','));
 }
 
-/** Wildcards are for those who subscribe. */
+/** Wildcards are only valid in subscriptions. */
 function parseSubject(given: string): string | undefined {
   const words = given.split('.');
   return words.every((word) => word !== '' && word !== '*' && word !== '>' && !/\s/.test(word)) ? given : undefined;

@@ -1,7 +1,6 @@
 /**
- * Reads the options of one executor from a job's `executor_config`, one after another, and gathers what is wrong with
- * them. The check at the door and the executor read with the same reader, so both say the same. Processors and receivers of
- * messages have such options too.
+ * Reads options from a job's `executor_config` and collects validation errors. The API and the executors use the same
+ * reader, so they always agree. It also reads the options of output processors and notification channels.
  */
 import type { Fault } from '../../base/errors.ts';
 import { nearestName } from '../../base/nearest-name.ts';
@@ -10,7 +9,9 @@ import type { Json } from '../job.ts';
 
 export type ExecutorConfig = Readonly<Record<string, Json>>;
 
-/** Keys that the executor does not have, beside those of its own that the job does not use. */
+/**
+ * `keys` are the unknown options. `unused` are the known options that the job does not set, for spelling suggestions.
+ */
 export interface IgnoredOptions {
   readonly keys: readonly string[];
   readonly unused: readonly string[];
@@ -25,7 +26,7 @@ export type OptionsRead<Options> =
     }
   | { readonly type: 'faults'; readonly faults: readonly Fault[] };
 
-/** Whose options they are, in words, and where they stand. */
+/** The owner's name for error messages, and the path of the field that contains the options. */
 export interface OptionOwner {
   readonly name: string;
   readonly field: string;
@@ -34,27 +35,27 @@ export interface OptionOwner {
 export class OptionReader {
   readonly #owner: OptionOwner;
   readonly #config: ExecutorConfig;
-  /** Asked for, known or not; all others are ignored ones. */
+  /** The keys that have been read. All other keys are reported as ignored. */
   readonly #asked = new Set<string>();
-  /** Those that need not be text. */
+  /** The keys whose values need not be strings. */
   readonly #json = new Set<string>();
   readonly #faults: Fault[] = [];
   readonly #warnings: string[] = [];
 
-  /** `owner`: an executor by its name, or somebody else. */
+  /** `owner` is an executor name, or describes another kind of owner. */
   constructor(owner: string | OptionOwner, config: ExecutorConfig) {
     this.#owner = typeof owner === 'string' ? { name: `${owner} executor`, field: 'executor_config' } : owner;
     this.#config = config;
   }
 
-  /** As written; '' where there is none. */
+  /** Returns the value verbatim, or '' if it is unset. */
   text(key: string): string {
     this.#asked.add(key);
     const value = Object.hasOwn(this.#config, key) ? this.#config[key] : undefined;
     return typeof value === 'string' ? value : '';
   }
 
-  /** As `text`, and a fault where it is missing or blank. */
+  /** Like `text`, but reports an error if the value is missing or blank. */
   needed(key: string): string {
     const text = this.text(key);
     const value = this.#config[key];
@@ -63,7 +64,7 @@ export class OptionReader {
     return text;
   }
 
-  /** What `parse` makes of the trimmed text; null where there is none, or where it has a fault, which `message` names. */
+  /** Parses the trimmed value. Returns null if it is unset or invalid; an invalid value is reported with `message`. */
   parsed<Value>(
     key: string,
     parse: (text: string) => Value | undefined,
@@ -77,25 +78,24 @@ export class OptionReader {
     return value ?? null;
   }
 
-  /** Any JSON; undefined where there is none. */
+  /** Returns any JSON value, or undefined if it is unset. */
   json(key: string): Json | undefined {
     this.#asked.add(key);
     this.#json.add(key);
     return Object.hasOwn(this.#config, key) ? this.#config[key] : undefined;
   }
 
-  /** `shown`: in place of a value that is too large to be sent back. */
+  /** `shown` replaces a value that is too large to echo back. */
   fault(key: string, allowed: string, message: string, shown?: string): void {
     const value = shown ?? this.#config[key] ?? null;
     this.#faults.push({ field: `${this.#owner.field}.${key}`, value, allowed, message });
   }
 
-  /** Of what is taken all the same. */
   warn(message: string): void {
     this.#warnings.push(message);
   }
 
-  /** After all options were asked for. */
+  /** Call this after reading all options. */
   result<Options>(options: Options): OptionsRead<Options> {
     const notText = Object.entries(this.#config).filter(
       ([key, value]) => typeof value !== 'string' && !this.#json.has(key),
@@ -108,7 +108,7 @@ export class OptionReader {
     return { type: 'faults', faults: [...this.#misspelt({ keys, unused }), ...this.#faults] };
   }
 
-  /** These may be why another option is missing. */
+  /** Reports likely typos, which may explain why another option is missing. */
   #misspelt({ keys, unused }: IgnoredOptions): readonly Fault[] {
     const message = `is not an option of the ${this.#owner.name}`;
     return keys.slice(0, MISSPELT_MAX).flatMap((key) => {
@@ -122,7 +122,7 @@ export class OptionReader {
 
 const MISSPELT_MAX = 10;
 
-/** As Go's `strconv.ParseBool`, which Dkron reads with. */
+/** Matches Go's `strconv.ParseBool`, which Dkron uses. */
 export function parseTruth(text: string): boolean | undefined {
   if (/^(1|t|T|true|TRUE|True)$/.test(text)) return true;
   return /^(0|f|F|false|FALSE|False)$/.test(text) ? false : undefined;
@@ -130,12 +130,12 @@ export function parseTruth(text: string): boolean | undefined {
 
 export const TRUTH = 'true or false';
 
-/** In ms: a number without a unit means seconds, as Dkron has it. */
+/** Returns milliseconds. As in Dkron, a bare number means seconds. */
 export function secondsOrDuration(text: string): number | undefined {
   return /^[0-9.]+$/.test(text) ? Number(text) * 1_000 : parseDuration(text);
 }
 
-/** In ms; null, which is no limit, for `0s`, as in Dkron. */
+/** Returns milliseconds, null for `0s` (no limit, as in Dkron), or undefined if the text is invalid. */
 export function timeLimit(text: string): number | null | undefined {
   const durationMs = parseDuration(text) ?? -1;
   if (durationMs < 0) return undefined;

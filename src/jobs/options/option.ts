@@ -1,18 +1,18 @@
 /**
- * The options of an executor, each written down once. From a table of them come the check of a job, the values that the executor
- * works with, the reference, and the form on the web page. Values are texts in a job, as in Dkron.
+ * Building blocks for executor option tables. One table drives validation, the executor's parsed values, the reference
+ * and the form in the web UI. As in Dkron, a job stores option values as strings.
  */
 import { parseSize } from '../size.ts';
 import { DURATION, type OptionReader, parseTruth, SIZE, TRUTH, timeLimit } from './option-reader.ts';
 
 export interface OptionWords {
-  /** For the reference. */
+  /** The description in the reference. */
   readonly meaning: string;
-  /** In the reference, if it is more than none. */
+  /** The default shown in the reference, if there is one. */
   readonly standard?: string;
-  /** On the web page; absent: the page shows the option only where a job has it. */
+  /** The input in the web UI. If absent, the option is only shown for jobs that set it. */
   readonly form?: OptionForm;
-  /** Every user of the node can read it while the run goes on, so that it names no secrets. */
+  /** The value appears in the process list, which every user on the node can read, so secrets are not substituted. */
   readonly isCommandLine?: true;
 }
 
@@ -20,14 +20,14 @@ export interface OptionForm {
   readonly label: string;
   readonly placeholder?: string;
   readonly hint?: string;
-  /** Of a text that has several. */
+  /** The height of a multi-line input. */
   readonly lines?: number;
   /** Values to choose from. */
   readonly known?: readonly string[];
 }
 
 export interface Option<Value = unknown> extends OptionWords {
-  /** As the reference names it. */
+  /** The type name shown in the reference. */
   readonly type: string;
   readonly isNeeded?: true;
   readonly read: (reader: OptionReader, name: string) => Value;
@@ -44,12 +44,12 @@ export function readTable<Table extends OptionTable>(table: Table, reader: Optio
   return Object.fromEntries(entries) as OptionValues<Table>;
 }
 
-/** As written, blanks and all; '' where there is none. */
+/** Verbatim, including whitespace; '' if unset. */
 export function text(words: OptionWords): Option<string> {
   return { ...words, type: 'string', read: (reader, name) => reader.text(name) };
 }
 
-/** A fault where it is missing or blank. */
+/** Reports an error if the option is missing or blank. */
 export function needed<Value>(option: Option<Value>): Option<Value> {
   return {
     ...option,
@@ -61,7 +61,7 @@ export function needed<Value>(option: Option<Value>): Option<Value> {
   };
 }
 
-/** What `parse` makes of the trimmed text, or `otherwise`. `allowed` is what a fault says. */
+/** Parses the trimmed value, falling back to `otherwise`. `allowed` describes valid values in error messages. */
 export function parsed<Value, Otherwise>(
   words: OptionWords,
   {
@@ -83,12 +83,12 @@ export function truth(words: OptionWords): Option<boolean> {
   return parsed(words, { type: 'boolean', parse: parseTruth, allowed: TRUTH, otherwise: false });
 }
 
-/** In ms; null for none, and for `0s`. */
+/** In milliseconds; null if unset or `0s`. */
 export function duration(words: OptionWords): Option<number | null> {
   return parsed(words, { type: 'duration', parse: timeLimit, allowed: DURATION, otherwise: null });
 }
 
-/** In bytes; null for none. */
+/** In bytes; null if unset. */
 export function size(words: OptionWords): Option<number | null> {
   return parsed(words, { type: 'size', parse: parseSize, allowed: SIZE, otherwise: null });
 }
@@ -115,18 +115,18 @@ export function choice<const Word extends string>(
   });
 }
 
-/** Stays base64; line breaks and blanks between are fine. '' for none. */
+/** Validated but not decoded. Whitespace is removed; '' if unset. */
 export function base64(words: OptionWords): Option<string> {
   return parsed(words, { type: 'base64', parse: base64Digits, allowed: 'base64', otherwise: '' });
 }
 
-/** Undefined: it is none. */
+/** Removes whitespace. Returns undefined if the rest is not base64. */
 export function base64Digits(given: string): string | undefined {
   const digits = given.replace(/\s+/g, '');
   return digits.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(digits) ? digits : undefined;
 }
 
-/** An object whose values are texts; numbers, `true` and `false` become texts. */
+/** A JSON object of strings. Numbers and booleans are converted to strings. */
 export function texts(words: OptionWords): Option<Readonly<Record<string, string>>> {
   return parsed(words, {
     type: 'object of strings',

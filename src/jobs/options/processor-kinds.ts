@@ -1,6 +1,6 @@
 /**
- * Which processors there are, and their options. They get the whole output of each execution of a job that names them. A new one is
- * an entry here, and the code that does its work in `messages/processors/`.
+ * The registry of output processors, which receive the full output of each execution of a job. To add one, add an entry
+ * here and implement it in `messages/processors/`.
  */
 import { withNearestName } from '../../base/nearest-name.ts';
 import type { Job } from '../job.ts';
@@ -9,7 +9,7 @@ import { OptionReader, type OptionsRead } from './option-reader.ts';
 import { REQUEST_OPTIONS } from './request-options.ts';
 
 export interface ProcessorKind<Table extends OptionTable = OptionTable> {
-  /** For the reference. */
+  /** The description in the reference. */
   readonly meaning: string;
   readonly options: Table;
 }
@@ -55,7 +55,7 @@ export function readProcessor<Table extends OptionTable>(
   return reader.result(readTable(options, reader));
 }
 
-/** Released builds stored processors without reading them, so a faulty one does nothing and is no reason to refuse the job. */
+/** Released versions stored processors without validation, so an invalid one causes a warning and does nothing. */
 export function processorWarnings({ processors }: Pick<Job, 'processors'>): readonly string[] {
   const given = Object.entries(processors ?? {});
   const unknown = given.map(([name]) => name).filter((name) => !isProcessor(name));

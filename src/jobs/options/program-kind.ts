@@ -1,6 +1,6 @@
 /**
- * A program of the nodes as an executor: its manifest says how it is started, and which options its jobs have. Beside them stand
- * those that the fields `timeout` and `memory` of a job become, and the payload of one run.
+ * Parses the manifest of a custom executor, which is a program installed on the nodes. The manifest declares how to
+ * start it and which options it takes. Every custom executor also has `timeout`, `mem_limit` and `payload`.
  */
 import type { Fault } from '../../base/errors.ts';
 import { withNearestName } from '../../base/nearest-name.ts';
@@ -12,9 +12,9 @@ import { choice, duration, needed, type Option, type OptionValues, parsed, size,
 import { parseTruth, TRUTH } from './option-reader.ts';
 
 export interface ProgramManifest {
-  /** What is started, and with which arguments. */
+  /** The program and its arguments. */
   readonly words: readonly [string, ...string[]];
-  /** `user`, `user:group` or '' for that of the node. */
+  /** `user`, `user:group`, or '' for the node's own user. */
   readonly user: string;
   readonly kind: ExecutorKind;
 }
@@ -29,12 +29,11 @@ const COMMON = {
   payload: text({ meaning: 'what one run is given' }),
 };
 
-/** Of every program. */
 export type ProgramValues = OptionValues<typeof COMMON> & Readonly<Record<string, unknown>>;
 
 const FIELDS = ['command', 'meaning', 'user', 'options'];
 
-/** `name`: of the executor, as jobs call it. */
+/** `name` is the executor name that jobs use. */
 export function readManifest(name: string, document: Json): ManifestRead {
   const faults: Fault[] = [];
   const fail: Fail = (field, value, allowed, message) => void faults.push({ field, value, allowed, message });
@@ -88,7 +87,7 @@ const PROGRAM_TYPES: Readonly<Record<string, Type>> = {
 
 const OPTION_FIELDS = ['type', 'values', 'meaning', 'required', 'default'];
 
-/** `field`: where it stands in the manifest. If there is a fault, the result is not used. */
+/** `field` is the option's path in the manifest. The result is discarded if there is a validation error. */
 function readProgramOption(field: string, document: Json, fail: Fail): Option {
   if (!isJsonMap(document))
     fail(field, document, `an object with some of the fields ${OPTION_FIELDS.join(', ')}`, 'is no object');
@@ -114,7 +113,7 @@ function readProgramOption(field: string, document: Json, fail: Fail): Option {
   const option = known === null ? typed() : chosen(known);
   return required === true ? needed<unknown>(option) : option;
 
-  /** The value has the option's type, though the manifest lists texts. */
+  /** Converts the chosen value to the option's type, since the manifest lists strings. */
   function chosen(texts: readonly string[]): Option {
     const one = choice<string>(words, texts, standard === undefined ? '' : textOf(standard));
     return { ...one, read: (reader, name) => parse(one.read(reader, name)) ?? null };
@@ -122,7 +121,7 @@ function readProgramOption(field: string, document: Json, fail: Fail): Option {
 
   function typed(): Option {
     const one = parsed<Json, Json>(words, { type: word, parse, allowed, otherwise: otherwise ?? null });
-    // Blanks at its ends may belong to a text.
+    // Do not trim strings: leading and trailing whitespace may be significant.
     return typeName === 'string' ? { ...one, read: (reader, name) => reader.text(name) || otherwise } : one;
   }
 }
@@ -142,7 +141,7 @@ function parseNumber(text: string): number | undefined {
   return text !== '' && Number.isFinite(Number(text)) ? Number(text) : undefined;
 }
 
-/** Programs count in seconds. */
+/** Custom executors receive durations in seconds. */
 function parseSeconds(text: string): number | undefined {
   const durationMs = parseDuration(text) ?? -1;
   return durationMs < 0 ? undefined : durationMs / 1_000;

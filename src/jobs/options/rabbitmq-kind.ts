@@ -3,7 +3,7 @@ import { executorKind } from './executor-kind.ts';
 import { base64, count, needed, type OptionValues, parsed, text, truth } from './option.ts';
 import type { OptionReader } from './option-reader.ts';
 
-/** Stands in where there is a fault. */
+/** A placeholder for when validation fails. */
 const NOWHERE = new URL('amqp://localhost/');
 
 const options = {

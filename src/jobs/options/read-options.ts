@@ -1,4 +1,4 @@
-/** Reads a job's `executor_config` for its executor. The check at the door and the executor read with the same code. */
+/** Parses a job's `executor_config` for its executor. API validation and the executors share this code. */
 import type { ExecutorKind } from './executor-kind.ts';
 import { kindOf } from './executor-kinds.ts';
 import { readFunctionOptions } from './function-options.ts';
@@ -10,7 +10,10 @@ import { readWorkerOptions } from './worker-options.ts';
 
 type Read = (config: ExecutorConfig) => OptionsRead<unknown>;
 
-/** Their options depend on each other, so their tables only describe them: `executor-kinds.test.ts` holds both together. */
+/**
+ * These executors have interdependent options and hand-written parsers, so their tables are only documentation.
+ * `executor-kinds.test.ts` keeps the two in sync.
+ */
 const OWN_READERS: ReadonlyMap<string, Read> = new Map<string, Read>([
   ['shell', readShellOptions],
   ['http', readHttpOptions],
@@ -22,7 +25,7 @@ export function readOptions(executor: string, config: ExecutorConfig): OptionsRe
   const own = OWN_READERS.get(executor);
   if (own !== undefined) return own(config);
   const kind = kindOf(executor);
-  // Of an executor that is known to the nodes and not here: any texts.
+  // Only the nodes know a custom executor's options, so accept any strings.
   return kind === undefined ? new OptionReader('', config).result({}) : readByTable(executor, kind, config);
 }
 

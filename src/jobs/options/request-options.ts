@@ -1,4 +1,4 @@
-/** Options of a request that tells a program something: those of webhooks and of the processor `http`. */
+/** The options of an outgoing HTTP request, shared by webhook notifications and the `http` processor. */
 import { HEADERS, parseHeaders } from './http-options.ts';
 import { addressTemplate, bodyTemplate } from './message-variables.ts';
 import { choice, parsed } from './option.ts';

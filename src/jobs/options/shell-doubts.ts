@@ -1,11 +1,11 @@
-/** What a shell job may not do as its author thinks: texts that no shell replaces, and commands that outlive the run. */
+/** Warns about likely mistakes in shell jobs: variables that nothing expands, and commands that outlive the run. */
 import type { Job } from '../job.ts';
 import { isShell, readFirstLine } from '../script-line.ts';
 import { leftRunning } from '../shell-tokens.ts';
 import { readVariables } from '../variables.ts';
 import { parseTruth } from './option-reader.ts';
 
-/** A name in capitals, or in braces: `$2b$10$…` is a password. */
+/** Matches only upper-case names or names in braces, because `$2b$10$…` is a password hash. */
 const VARIABLE = /\$(?:\{[A-Za-z_]\w*\}|[A-Z_][A-Z0-9_]{2,}\b)/;
 
 export function shellDoubts({ executor, executorConfig, env, background }: Job): readonly string[] {
@@ -35,7 +35,7 @@ export function shellDoubts({ executor, executorConfig, env, background }: Job):
   return doubts.slice(0, DOUBTS_MAX);
 }
 
-/** '' if no shell reads the command. */
+/** Returns '' if the command is not run by a shell. */
 function lineForShell(command: unknown, shell: unknown): string {
   if (typeof command !== 'string') return '';
   const interpreter = readFirstLine(command);

@@ -1,4 +1,4 @@
-/** The fields `env`, `pipefail`, `processes` and `inputs` of a job, as options of its executor. */
+/** Validates the job fields `env`, `pipefail`, `processes` and `inputs`, and merges them into the executor options. */
 import type { Fault } from '../../base/errors.ts';
 import { asVariables, defaultInputs, neededInputs, withInputFields } from '../inputs.ts';
 import type { Job } from '../job.ts';
@@ -8,7 +8,7 @@ import { joinVariables, VARIABLE_NAME, VARIABLE_NAMES, writeVariables } from '..
 import { kindOf } from './executor-kinds.ts';
 import type { ExecutorConfig } from './option-reader.ts';
 
-/** Of two variables with one name the job's own counts, not the executor's. */
+/** The job's `env` takes precedence over the executor's `env` option. */
 export function configWithFields({ executor, executorConfig, env, pipefail, processes, inputs }: Job): ExecutorConfig {
   const config = executorConfig ?? {};
   const defaults = defaultInputs(inputs);
@@ -62,7 +62,7 @@ export function checkShellFields({ executor, env, pipefail, processes, backgroun
     env,
     pipefail: pipefail || null,
     processes: processes === JOB_DEFAULTS.processes ? null : processes,
-    // Programs of the nodes have processes too.
+    // Custom executors also start processes, so they support `background`.
     background: background === JOB_DEFAULTS.background || kindOf(executor) === undefined ? null : background,
   };
   return Object.entries(given).flatMap(([field, value]) =>

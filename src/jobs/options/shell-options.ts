@@ -1,4 +1,4 @@
-/** Dkron's options of the `shell` executor. */
+/** Parses the options of the `shell` executor, which are compatible with Dkron's. */
 import { JOB_DEFAULTS } from '../job-fields.ts';
 import { isShell, readFirstLine } from '../script-line.ts';
 import { unseenFailure } from '../shell-tokens.ts';
@@ -18,24 +18,23 @@ import {
 } from './option-reader.ts';
 
 export interface ShellOptions {
-  /** The program, and what it is called with. */
+  /** The program and its arguments. */
   readonly words: readonly [string, ...string[]];
-  /** The command is a script, and its first line names this program; `words` give it to a shell. Null: it is none. */
+  /** The interpreter from the command's shebang line, or null. Even with one, `words` passes the script to a shell. */
   readonly interpreter: readonly string[] | null;
-  /** A failure of any part of a pipe counts. */
+  /** The command fails if any stage of a pipeline fails. */
   readonly isPipefail: boolean;
   readonly environment: Variables;
-  /** '' for the node's own. */
+  /** Empty for the node's working directory. */
   readonly directory: string;
-  /** null for none. */
   readonly timeoutMs: number | null;
-  /** Of all its processes together; null for none. */
+  /** For all its processes together. */
   readonly memoryBytesMax: number | null;
-  /** At a time. */
+  /** The maximum number of concurrent processes. */
   readonly processesMax: number;
   /** `user`, `user:group` or ''. */
   readonly user: string;
-  /** Goes to its standard input, which is empty otherwise. */
+  /** Written to standard input, which is otherwise empty. */
   readonly payload: Uint8Array | null;
 }
 
@@ -47,7 +46,7 @@ export function readShellOptions(config: ExecutorConfig): OptionsRead<ShellOptio
   const directory = reader.parsed('cwd', withoutNul, 'a directory') ?? '';
   const timeoutMs = reader.parsed('timeout', timeLimit, DURATION);
   const limit = reader.parsed('mem_limit', parseSize, SIZE);
-  // The name that Dkron's documents give to what its code calls `mem_limit`.
+  // Dkron's documentation says `memory_limit`, while its code reads `mem_limit`.
   const otherLimit = reader.parsed('memory_limit', parseSize, SIZE);
   const processesMax = reader.parsed('processes', parseProcesses, PROCESSES) ?? JOB_DEFAULTS.processes;
   const user = reader.parsed('su', parseUser, 'user, or user:group') ?? '';
@@ -69,7 +68,7 @@ export function readShellOptions(config: ExecutorConfig): OptionsRead<ShellOptio
 
 type Command = Pick<ShellOptions, 'words' | 'interpreter'>;
 
-/** If there is a fault, the result is not used. */
+/** The result is discarded if there is a validation error. */
 function readCommand(reader: OptionReader, isPipefail: boolean): Command {
   const line = reader.needed('command');
   const isForShell = reader.parsed('shell', parseTruth, TRUTH) ?? false;
@@ -89,7 +88,7 @@ function readCommand(reader: OptionReader, isPipefail: boolean): Command {
   return { words: ['/bin/sh', '-c', line], interpreter };
 }
 
-/** Of a line that no shell reads. */
+/** Splits a command that is run without a shell. */
 function readWords(reader: OptionReader, line: string, isPipefail: boolean): ShellOptions['words'] {
   const split = splitWords(line);
   const [program = '', ...rest] = split?.words ?? [];
@@ -110,7 +109,7 @@ function unseenText(part: string): string {
   return `pipefail is off: the run succeeds even if ${JSON.stringify(shown)} fails, since only the last part of a pipe counts; set pipefail to true`;
 }
 
-/** A longer one would fail each run with E2BIG. */
+/** A longer argument would make every run fail with E2BIG. */
 function checkLength(reader: OptionReader, option: string, argument: string): void {
   const bytes = Buffer.byteLength(argument);
   if (bytes <= ARGUMENT_BYTES_MAX) return;
@@ -140,13 +139,13 @@ function parseUser(text: string): string | undefined {
   return /^[^:\s\0]+(:[^:\s\0]*)?$/.test(text) ? text : undefined;
 }
 
-/** Line breaks and blanks between are fine. */
+/** Ignores whitespace. */
 function parseBase64(text: string): Uint8Array | undefined {
   const digits = base64Digits(text);
   return digits === undefined ? undefined : Buffer.from(digits, 'base64');
 }
 
-/** MAX_ARG_STRLEN is 128 KiB, with the NUL at its end. It holds for an argument and for a variable with its name. */
+/** MAX_ARG_STRLEN is 128 KiB including the trailing NUL. It applies to each argument and each `NAME=value` pair. */
 const ARGUMENT_BYTES_MAX = 128 * 1_024 - 1;
 const WINDOWS_LINES =
   'command has Windows line ends (CR LF): a shell takes each CR for a part of the last word, so write LF alone';

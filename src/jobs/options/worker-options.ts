@@ -1,4 +1,3 @@
-/** Options of the `worker` executor. */
 import { readInput } from './function-options.ts';
 import { DURATION, type ExecutorConfig, OptionReader, type OptionsRead, timeLimit } from './option-reader.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Secrets that a job holds in plain text. They are known by the names of options, variables and headers, such as `saslPassword`,
- * `API_KEY` and `Authorization`, and by their place in an address.
+ * Finds and masks plaintext secrets in a job. They are recognised by the names of options, variables and headers (such
+ * as `saslPassword`, `API_KEY` and `Authorization`) and by their position in a URL.
  */
 import { MASK } from '../../base/mask.ts';
 import { isJsonMap, type Json } from '../field-kinds.ts';
@@ -8,10 +8,10 @@ import { readVariables, writeVariables } from '../variables.ts';
 import { mentionsSecrets } from './references.ts';
 import { isSecretName, SWITCH } from './secret-names.ts';
 
-/** Is told each one with its path. */
+/** Called for each secret that is found. */
 export type Found = (path: string, secret: string) => void;
 
-/** The value with `***` in place of them. `path` ends with the name of the option, such as `executor_config.url`. */
+/** Replaces secrets with `***`. `path` ends with the option name, as in `executor_config.url`. */
 export function withoutPlainSecrets(path: string, value: Json, found: Found = () => {}): Json {
   if (typeof value === 'string') return hideText(path, value, found);
   if (Array.isArray(value)) return value.map((item) => withoutPlainSecrets(path, item, found));
@@ -27,7 +27,7 @@ export function plainSecrets(path: string, value: Json): readonly string[] {
   return [...paths];
 }
 
-/** The paths at which `***` stands in place of a secret, as in a job that was read without the right to see it. */
+/** Returns the paths of secrets that are already masked, as in a job that was read without permission to see them. */
 export function hiddenSecrets(path: string, value: Json): readonly string[] {
   const paths = new Set<string>();
   withoutPlainSecrets(path, value, (one, secret) => {
@@ -45,7 +45,7 @@ function hideText(path: string, text: string, found: Found): string {
   }
   const inside = (name === 'env' && hideVariables(path, text, found)) || hideJson(path, text, found);
   if (inside !== undefined) return inside;
-  // One form may find again what another one has hidden.
+  // One pattern may match a secret that another has just masked.
   const tell = (secret: string): void => {
     if (secret !== MASK || text.includes(MASK)) found(path, secret);
   };
@@ -54,7 +54,7 @@ function hideText(path: string, text: string, found: Found): string {
   return hideInAddresses(lines, name === 'command', tell);
 }
 
-/** In a command `$PASS` is filled in by the shell. */
+/** In a command, `$PASS` is a shell variable and not a secret. */
 function hideInAddresses(text: string, isCommand: boolean, found: (secret: string) => void): string {
   const hide = (all: string, shown: string, secret: string): string => {
     if (mentionsSecrets(secret) || (isCommand && secret.startsWith('$'))) return all;
@@ -68,7 +68,7 @@ function hideInAddresses(text: string, isCommand: boolean, found: (secret: strin
     );
 }
 
-/** Undefined: the text is none of variables. */
+/** Returns undefined if the text is not a list of variables. */
 function hideVariables(path: string, text: string, found: Found): string | undefined {
   const variables = readVariables(text);
   if (typeof variables === 'string') return undefined;
@@ -76,7 +76,7 @@ function hideVariables(path: string, text: string, found: Found): string | undef
   return JSON.stringify(hidden) === JSON.stringify(variables) ? text : writeVariables(hidden);
 }
 
-/** Undefined: the text is no JSON that could hold names. */
+/** Returns undefined if the text is not a JSON object or array. */
 function hideJson(path: string, text: string, found: Found): string | undefined {
   if (!/^\s*[[{]/.test(text)) return undefined;
   let value: Json;
@@ -100,14 +100,14 @@ function hideHeaders(path: string, text: string, found: Found): string {
   });
 }
 
-/** The name of a user may be missing. */
+/** The user name may be empty. */
 const IN_ADDRESS = /(:\/\/[^/?#\s:@]*:)([^/?#\s@]+)@/g;
 const IN_QUERY = /([?&]([\w.-]+)=)([^&#\s"']+)/g;
 const HEADER = /^(\s*([\w-]+)\s*:\s*)(\S.*)$/gm;
 
 /**
- * `PASS=x`, `--password x`, `-H 'X-Api-Key: x'`, `curl -u me:x`, `mysql -px`. With `***` in place of each, which
- * `found` hears of. What the shell fills in is none: `PASS=$1`.
+ * Masks the secrets in `PASS=x`, `--password x`, `-H 'X-Api-Key: x'`, `curl -u me:x` and `mysql -px`, and calls `found`
+ * for each. Shell expansions such as `PASS=$1` are not secrets.
  */
 function hideInCommand(text: string, found: (secret: string) => void): string {
   const hide = (all: string, before: string, value: string): string => {
@@ -132,7 +132,9 @@ const ASSIGNED = new RegExp(`((?:^|[\\s;&|("'])-{0,2}([A-Za-z_][\\w.-]*)=)${VALU
 const FLAG = new RegExp(`(\\s--?([A-Za-z][\\w-]*)\\s+)(?!-)${VALUE}`, 'g');
 const HEADER_FLAG = /((?:-H|--header)[\s=]*["']?([\w-]+)\s*:\s*)([^"'\n]+)/g;
 
-/** Flags that mean a password to one program alone. Bounded, since a line may name the program thousands of times. */
+/**
+ * Program-specific password flags. The lookup distance is bounded, as a line may repeat the program name many times.
+ */
 const PROGRAMS: readonly RegExp[] = [
   /(\bcurl\b[^\n;|&]{0,500}?\s(?:-u|--user)[\s=]*["']?[^\s:"'$]+:)([^\s"']+)/g,
   new RegExp(`(\\b(?:mysql|mariadb)[\\w-]*\\b[^\\n;|&]{0,500}?\\s-p)${VALUE}`, 'g'),

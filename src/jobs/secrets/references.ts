@@ -1,9 +1,9 @@
 /**
- * How options, headers and variables of a job name a secret: `secret:NAME` as a whole value, `${secret:NAME}` inside a text. One more
- * `$` in front keeps either of them as text.
+ * Resolves secret references in a job's options, headers and variables: `secret:NAME` as a whole value, or
+ * `${secret:NAME}` within a string. An extra leading `$` escapes either form.
  *
- * Whether a value is a reference depends on that value alone, never on its neighbours. Permissions are checked on the values that a
- * caller supplies, and these are later combined with values of the job and of other callers.
+ * Whether a value is a reference depends on that value alone, never on its neighbours. Permissions are checked on the
+ * values that a caller supplies, and these are later combined with values of the job and of other callers.
  */
 import type { Json } from '../field-kinds.ts';
 import { kindOf } from '../options/executor-kinds.ts';
@@ -12,18 +12,18 @@ import type { ExecutorConfig } from '../options/option-reader.ts';
 import { RECORD_NAME_PATTERN } from '../record-name.ts';
 import { isObjectText, readVariables, writeVariables } from '../variables.ts';
 
-/** Of one job: with each as long as it may be, they fit into the order for an attempt. */
+/** Per job. This many secrets of maximum size still fit into the message that dispatches an attempt. */
 export const SECRETS_MAX = 32;
 
-/** Gives the value of a secret. */
+/** Returns the value of a secret. */
 export type Fill = (name: string) => string;
 
-/** Of jobs and runs without this text nothing is a reference, nor would one more `$` be dropped. */
+/** A quick pre-check: without the text `secret:`, there are no references to resolve and no escapes to remove. */
 export function mentionsSecrets(...parts: readonly unknown[]): boolean {
   return JSON.stringify(parts).includes('secret:');
 }
 
-/** Names in the order in which the options have them. */
+/** Returns the referenced secrets in order of appearance. */
 export function secretNames(executor: string, config: ExecutorConfig): readonly string[] {
   const names = new Set<string>();
   withSecrets(executor, config, (name) => {
@@ -42,10 +42,10 @@ export function secretNamesIn(text: string): readonly string[] {
   return [...names];
 }
 
-/** What becomes a command line stays as it is: every user of a machine can read that. */
+/** Substitutes secrets, except in options that become a command line, which every user on the machine can read. */
 export function withSecrets(executor: string, config: ExecutorConfig, fill: Fill): ExecutorConfig {
   const filled = Object.entries(config).map(([name, value]) => {
-    // Variables are judged as decoded, because joining them with others writes them again.
+    // Check the decoded variables too, because merging them with others re-encodes them.
     const decoded = name === 'env' && typeof value === 'string' ? readVariables(value) : null;
     return [name, mentionsSecrets(value, decoded) ? fillOption(executor, name, value, fill) : value] as const;
   });
@@ -82,7 +82,7 @@ function mapTexts(value: Json, change: (text: string) => string): Json {
   return Object.fromEntries(Object.entries(value).map(([name, own]) => [name, mapTexts(own, change)]));
 }
 
-/** By name, since a value may hold what stands between two variables. Undefined: the text cannot be read. */
+/** Resolves each variable separately, since a secret may contain a comma. Returns undefined for invalid JSON. */
 function fillVariables(text: string, fill: Fill): string | undefined {
   const variables = readVariables(text);
   if (typeof variables === 'string') {
@@ -100,7 +100,7 @@ function fillHeaders(text: string, fill: Fill): string | undefined {
   return headers && JSON.stringify(headers.map(([name, value]) => `${name}: ${fillText(value, fill)}`));
 }
 
-/** In a text that is JSON the values are strings of JSON. */
+/** Substitutes secrets in a string. If the string is JSON, the values are escaped accordingly. */
 export function fillText(text: string, fill: Fill): string {
   const [, dollars = '', only] = WHOLE.exec(text.trim()) ?? [];
   if (only !== undefined) return dollars === '' ? fill(only) : text.replace('$', '');
@@ -121,7 +121,7 @@ export function fillText(text: string, fill: Fill): string {
   });
 }
 
-/** The text that `fillText` gives back as this one. */
+/** Escapes a string so that `fillText` returns it unchanged. */
 export function keptAsText(text: string): string {
   if (WHOLE.test(text.trim())) return text.replace('secret:', () => '$secret:');
   if (isJsonText(text)) {
@@ -149,7 +149,7 @@ function isJsonText(text: string): boolean {
   }
 }
 
-/** Texts that look as if they named a secret, and do not: of a command line, or with other signs in the name. */
+/** Returns texts that look like references but are not resolved: in a command line, or with an invalid name. */
 export function misnamedSecrets(executor: string, config: ExecutorConfig): readonly string[] {
   if (!mentionsSecrets(config)) return [];
   const read = secretNames(executor, config);
@@ -158,7 +158,7 @@ export function misnamedSecrets(executor: string, config: ExecutorConfig): reado
 }
 
 const WHOLE = new RegExp(`^(\\$*)secret:(${RECORD_NAME_PATTERN})$`);
-/** Without the look back each sign of a long row would begin a search to its end. */
+/** Without the lookbehind, a long run of `$` would take quadratic time. */
 const INSIDE = new RegExp(`(?<!\\$)(\\$+)\\{secret:(${RECORD_NAME_PATTERN})\\}`, 'g');
 const PAIR = /(?<=^|,)(\s*\w+=)?([^,]*)/g;
 const JSON_STRING = /"[^"\\]*(?:\\.[^"\\]*)*"/g;

@@ -1,6 +1,8 @@
-/** Which variables, options, flags and headers hold a secret, by their names. */
+/** Recognises variables, options, flags and headers that hold a secret by their names. */
 
-/** `API_KEY`, `DBPASS`, `PASS`, `saslPassword`, `X-Auth-Token`; not `key`, `tokens`, `passwordFile`, `PWD` or `COMPASS`. */
+/**
+ * Matches `API_KEY`, `DBPASS`, `saslPassword` and `X-Auth-Token`, but not `key`, `passwordFile`, `PWD` or `COMPASS`.
+ */
 export function isSecretName(name: string): boolean {
   const words =
     name
@@ -12,12 +14,12 @@ export function isSecretName(name: string): boolean {
   return isBehind || ALONE.test(words.join('')) || (SHORT.test(last) && !OTHERS.test(last));
 }
 
-/** Says whether there is one: `USE_AUTH=true`. */
+/** A boolean value, as in `USE_AUTH=true`, is not a secret. */
 export const SWITCH = /^\s*(?:true|false|yes|no|on|off)\s*$/i;
 
 const ALONE =
   /(passwords?|passwd|passwort|kennwort|passphrase|passcode|passkey|secret|token|credentials?|creds|authorization|cookie|jwt|(api|access|secret|private|master)key)$/;
 const BEHIND: ReadonlySet<string> = new Set(['key', 'pass', 'pwd', 'auth']);
 const SHORT = /(pass|pwd|pw)$/;
-/** The directory of a shell, and words that end alike. */
+/** False positives: the shell's working directory, and ordinary words that end in "pass". */
 const OTHERS = /^(old)?pwd$|(com|by|tres|sur|over|under|low|high|band|all|first|second|last|single|multi|one|two)pass$/;
