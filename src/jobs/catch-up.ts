@@ -83,7 +83,7 @@ export function planFires(request: PlanRequest): readonly PlannedFire[] {
   for (const { fromMs, toMs, verdict } of stretches) {
     if (items.length >= ITEMS_MAX) return items;
     if (verdict !== 'runs') {
-      items.push(...together(request, fromMs, toMs, verdict === 'restored' ? 'missed' : 'skipped', verdict));
+      append(items, together(request, fromMs, toMs, verdict === 'restored' ? 'missed' : 'skipped', verdict));
       continue;
     }
     const runFromMs = Math.min(toMs, Math.max(fromMs, missedUntilMs));
@@ -97,6 +97,17 @@ export function planFires(request: PlanRequest): readonly PlannedFire[] {
     }
   }
   return items;
+}
+
+/**
+ * Merges equal neighbours. Otherwise a job whose every time falls in a closure would exceed `ITEMS_MAX` without ever being due, and no
+ * edit could close its chain.
+ */
+function append(items: PlannedFire[], [added]: readonly PlannedFire[]): void {
+  if (added === undefined) return;
+  const last = items.at(-1);
+  if (last?.plan !== added.plan || last.reason !== added.reason) items.push(added);
+  else items[items.length - 1] = { ...last, lastMs: added.lastMs, count: last.count + added.count };
 }
 
 /** Up to then no instant runs; after it all do that the timeline allows, which `open` says. */
