@@ -106,3 +106,22 @@ test('a run for a moment at which the job was not due leaves its record alone', 
 
   assert.deepEqual(record(), ['missed 6']);
 });
+
+test('a backfill leaves the history intact if several triggers share its millisecond', () => {
+  const machine = new Machine();
+  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
+  machine.node('n1');
+  machine.put({ name: 'parent' });
+  const child = machine.put({ name: 'child', schedule: '', parentJob: 'parent' });
+  machine.submit({ type: 'set-pause', of: { type: 'job', name: 'child' }, pause: { reason: '', untilMs: null } });
+  for (const result of [1, 2].map(() => machine.submit({ type: 'run-job', name: 'parent' }))) {
+    assert.ok(result.type === 'run');
+    machine.finish(executionIdOf(result.run.id, 0, 1), 'succeeded');
+  }
+
+  const backfill = machine.submit({ type: 'run-job', name: 'child', scheduledAtMs: NOON_MS });
+
+  assert.equal(backfill.type, 'run');
+  assert.deepEqual(machine.ledger(child), ['skipped:paused 2 12:00:00']);
+  checkState(machine);
+});

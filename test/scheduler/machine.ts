@@ -231,6 +231,7 @@ export class Machine {
     const rows: FireRow[] = [];
     for (let at = this.status(uid).fireHead; at !== null; ) {
       const row = this.state.get<FireRow>(keys.fire(uid, at)) as FireRow;
+      if (row.older !== null && row.older >= at) throw new Error(`the fires of ${uid} form a loop at ${at}`);
       rows.unshift(row);
       at = row.older;
     }

@@ -18,6 +18,8 @@ export function placeOf(schedules: Schedules, state: State, row: JobRow, nominal
   if (count === 1) return firstMs === nominalMs ? { firstMs, count, before: null, after: null } : undefined;
   // No schedule names the times of triggers: the last one alone is known, beside the first.
   if (fire.isTrigger === true) {
+    // Triggers of one millisecond cannot be split, because both parts would have the same key.
+    if (firstMs === lastMs) return undefined;
     const before = { lastMs: count === 2 ? firstMs : nominalMs - 1, count: count - 1 };
     return nominalMs === lastMs ? { firstMs, count, before, after: null } : undefined;
   }
