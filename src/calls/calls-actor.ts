@@ -55,6 +55,8 @@ interface Pending {
   wasTaken: boolean;
   /** Questions to the scheduler here that are still open. While there are any, the call may yet take effect. */
   questions: number;
+  /** The leader's last reason for deferring the call was its job's backlog. */
+  isCatchingUp: boolean;
 }
 
 /** Repeats of a call that is still open are clients of their own. */
@@ -184,6 +186,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
       sentTo: null,
       wasTaken: false,
       questions: 0,
+      isCatchingUp: false,
     };
     this.#pending.set(keyOf(order), pending);
     this.#send(pending);
@@ -234,6 +237,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
 
   #completed(pending: Pending, answer: CompleteAnswer): void {
     if (this.#pending.get(keyOf(pending.order)) !== pending) return;
+    pending.isCatchingUp = answer.type === 'later' && answer.isCatchingUp === true;
     if (answer.type === 'proposed') {
       pending.wasTaken = true;
     } else if (answer.type === 'result') {
@@ -350,7 +354,8 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
 
   #giveUp(pending: Pending): void {
     const { order, clients } = pending;
-    if (order.type === 'forward') return this.#finish(pending, mayBeDone(pending) ? NOT_ANSWERED : NOT_CARRIED_OUT);
+    const refusal = pending.isCatchingUp && this.#leader !== null ? CATCHING_UP : NOT_CARRIED_OUT;
+    if (order.type === 'forward') return this.#finish(pending, mayBeDone(pending) ? NOT_ANSWERED : refusal);
     if (order.request.type !== 'status') return this.#finish(pending, mayBeDone(pending) ? UNKNOWN : NO_LEADER);
     this.#forget(pending);
     for (const { reply } of clients) this.#membership.carryOut(order.request, reply);
@@ -390,6 +395,12 @@ const NOT_CARRIED_OUT: SubmitAnswer = {
   type: 'failed',
   code: 'no-leader',
   message: 'no server leads at the moment: the call was not carried out, try again in a few seconds',
+};
+
+const CATCHING_UP: SubmitAnswer = {
+  type: 'failed',
+  code: 'overloaded',
+  message: 'the job is still catching up on overdue scheduled times, so it was not changed: try again shortly',
 };
 
 const NOT_ANSWERED: SubmitAnswer = {

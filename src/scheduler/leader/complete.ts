@@ -14,7 +14,7 @@ import { isUnchanged } from '../state/apply-jobs.ts';
 import { jobRow } from '../state/applying.ts';
 import type { ClientCommand, JobPut, Target } from '../state/command.ts';
 import { isAtLevel } from '../state/feature-level.ts';
-import type { Expecting, Intent, RequestKey, Result, WantedJob, WriteCall } from '../state/intent.ts';
+import type { CompleteAnswer, Expecting, Intent, RequestKey, Result, WantedJob, WriteCall } from '../state/intent.ts';
 import { jobView } from '../state/reader.ts';
 import { ANSWER_KEPT_MS, repeatedAnswer } from '../state/requests.ts';
 import { isHeld, WHY_HELD } from '../state/restore-rows.ts';
@@ -29,8 +29,7 @@ import type { Schedules } from './schedules.ts';
 export type Completed =
   | { readonly type: 'command'; readonly command: ClientCommand; readonly targets: readonly Target[] }
   | { readonly type: 'result'; readonly result: Result }
-  /** Too much is due for the job just now; a moment later it has fired. */
-  | { readonly type: 'later' };
+  | Extract<CompleteAnswer, { readonly type: 'later' }>;
 
 /** Of nodes in a message. */
 const NAMES_MAX = 10;
@@ -110,7 +109,7 @@ function completePut(
   const job = fullJob(short);
   const { row, opening: next } = openingOf(completing, job);
   const closing = row === undefined ? null : closeChain(schedules, state, row, nowMs, job.disabled);
-  if (closing === undefined) return { type: 'later' };
+  if (closing === undefined) return { type: 'later', isCatchingUp: true };
   const opening = withRecentTime(schedules, state, job, { opening: next, closing, nowMs });
   const isBlackout = schedules.isBlackout({ job, zone: opening.zone }, nowMs);
   const placed =
@@ -159,7 +158,7 @@ function completeToggle(
   if (!canSayWhich && disabled === row.job.disabled)
     return { type: 'result', result: { type: 'job', job: jobView(state, row), isNew: false } };
   const closing = closeChain(schedules, state, row, nowMs, disabled);
-  if (closing === undefined) return { type: 'later' };
+  if (closing === undefined) return { type: 'later', isCatchingUp: true };
   const job = { ...row.job, disabled };
   const { defaultZone } = state.meta.settings;
   const opening = reopenChain(schedules, state, row, job, { nowMs, defaultZone });

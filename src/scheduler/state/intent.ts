@@ -172,7 +172,8 @@ export type CompleteAnswer =
   | { readonly type: 'proposed' }
   /** As of `index`: who took the call elsewhere waits until it has applied as much. */
   | { readonly type: 'result'; readonly result: Result; readonly index: number }
-  | { readonly type: 'later' }
+  /** `isCatchingUp`: the job has more overdue times than one entry can record, and can only be changed once they have fired. */
+  | { readonly type: 'later'; readonly isCatchingUp?: true }
   | { readonly type: 'refused'; readonly code: 'no-leader' | 'not-leader' | 'overloaded' | 'too-large' };
 
 /** An ended run with its executions, as run-and-wait hands it out. */

@@ -1,0 +1,58 @@
+/** A second state machine that applies the server's log, so that rows can be inspected without touching the server's cache. */
+import assert from 'node:assert/strict';
+import type { Entry } from '../../src/raft/raft-protocol.ts';
+import { apply } from '../../src/scheduler/state/apply.ts';
+import { decodeCommand } from '../../src/scheduler/state/command.ts';
+import type { StateEvent } from '../../src/scheduler/state/event.ts';
+import type { FireRow, StateRow } from '../../src/scheduler/state/rows.ts';
+import type { State } from '../../src/scheduler/state/state.ts';
+import { checkState } from '../scheduler/invariants.ts';
+import { Machine } from '../scheduler/machine.ts';
+
+export class Replica {
+  /** Every run that was ever created, oldest first. */
+  readonly runIds: string[] = [];
+  readonly #machine = new Machine();
+  readonly #violations: string[] = [];
+
+  constructor() {
+    const { state } = this.#machine;
+    const create = state.create.bind(state);
+    const known = new Set<string>();
+    state.create = (key, row) => {
+      if (state.has(key)) this.#violations.push(`${key} was created over an existing row`);
+      if (row.type === 'run') {
+        if (known.has(row.id)) this.#violations.push(`run id ${row.id} was used twice`);
+        known.add(row.id);
+        this.runIds.push(row.id);
+      }
+      create(key, row);
+    };
+  }
+
+  /** Called after the server has applied an entry, also when it replays its log after a crash. */
+  follow(server: State, entry: Entry, events: readonly StateEvent[]): void {
+    const { state } = this.#machine;
+    if (entry.index <= state.meta.appliedIndex) return;
+    apply(state, entry, entry.kind === 'command' ? decodeCommand(entry.data) : null);
+    assert.deepEqual(this.#violations, []);
+    for (const event of events) if (event.type === 'apply-failed') assert.fail(`apply threw: ${event.stack}`);
+    assert.equal(server.rowHash(), state.rowHash(), `the replicas differ after entry ${entry.index}`);
+  }
+
+  fires(job: string): readonly FireRow[] {
+    const uid = this.#machine.uid(job);
+    return uid === undefined ? [] : this.#machine.fires(uid);
+  }
+
+  rows(): ReadonlyMap<string, StateRow> {
+    return this.#machine.rows();
+  }
+
+  /** Checks counters, lists and indexes. Returns false without checking while a purge is under way, since it leaves them incomplete. */
+  check(): boolean {
+    if ([...this.rows().values()].some(({ type }) => type === 'purge')) return false;
+    checkState(this.#machine);
+    return true;
+  }
+}

@@ -1,0 +1,194 @@
+/** A real server and an agent on a virtual clock, behind the real HTTP routes. Any internal error fails the test. */
+import assert from 'node:assert/strict';
+import { setImmediate as turn } from 'node:timers/promises';
+import { Tokens } from '../../src/api/access/tokens.ts';
+import { type Random, seededRandom } from '../../src/base/random.ts';
+import { SILENT } from '../../src/messages/messenger-actor.ts';
+import type { State } from '../../src/scheduler/state/state.ts';
+import { VirtualTurns } from '../actors/virtual-turns.ts';
+import { VirtualClock } from '../base/virtual-clock.ts';
+import { MemoryNetwork } from '../cluster/memory-transport.ts';
+import { pick } from '../helpers/seed.ts';
+import { NOON_MS, schedules } from '../scheduler/machine.ts';
+import { CLUSTER_UUID } from '../sim/members.ts';
+import { SimExecutor } from '../sim/sim-executor.ts';
+import { SimNode, type Surroundings } from '../sim/sim-node.ts';
+import { SimLog } from '../sim/sim-platform.ts';
+import { stateOf } from '../sim/standing.ts';
+import { type Reply, type Setup, setup } from './http-door.ts';
+import { Replica } from './replica.ts';
+
+export interface ApiRequest {
+  readonly method: string;
+  readonly url: string;
+  readonly body?: unknown;
+  readonly headers?: Record<string, string>;
+}
+
+const SERVER_ID = '1'.padStart(32, '0');
+export const AGENT_ID = '2'.padStart(32, '0');
+const WAIT_MS_MAX = 120_000;
+const RUN_MS = [0, 0, 10, 300, 2_000, 20_000];
+
+export class VirtualCluster {
+  readonly replica = new Replica();
+  readonly server: SimNode;
+  readonly agent: SimNode;
+  readonly #clock = new VirtualClock(NOON_MS);
+  readonly #turns = new VirtualTurns();
+  readonly #random: Random;
+  readonly #failures: unknown[] = [];
+  #http: Setup | undefined;
+  #requestIds = 0;
+  #boots = 0;
+
+  constructor(seed: number, level: number) {
+    this.#random = seededRandom(seed);
+    const world = this.#surroundings();
+    const node = (id: string, nodeName: string) => {
+      const config = {
+        ...{ nodeName, cluster: 'test', isServer: id === SERVER_ID, tags: { role: nodeName }, slots: 3 },
+        ...{ formation: { clusterUuid: CLUSTER_UUID, voters: [SERVER_ID] }, minFreeBytes: 0, version: '', address: '' },
+      };
+      // Each start of a node is a reboot of its machine.
+      const rebooted = Object.defineProperty(config, 'machineBoot', {
+        enumerable: true,
+        get: () => `boot-${++this.#boots}`,
+      });
+      return new SimNode({ id, config: rebooted, random: this.#random, rate: 1, knownLevel: level, world });
+    };
+    this.server = node(SERVER_ID, 's1');
+    this.agent = node(AGENT_ID, 'a1');
+  }
+
+  get nowMs(): number {
+    return this.#clock.now() + this.server.skewMs;
+  }
+
+  get state(): State {
+    return stateOf(this.server);
+  }
+
+  /** Starts the nodes that are down, and waits until the server leads at its highest feature level. */
+  async start(): Promise<void> {
+    const isServerNew = !this.server.isUp;
+    this.server.start();
+    this.agent.start();
+    await this.#until(() => this.agent.running !== undefined && this.server.running?.progress()?.isReady === true);
+    this.agent.hearOf(this.server);
+    await this.#until(() => this.state.meta.featureLevel === this.server.knownLevel);
+    if (!isServerNew) return;
+    const { backend, system, work } = this.server.running ?? {};
+    assert.ok(backend != null && system !== undefined && work !== undefined);
+    this.#http = setup({
+      backend,
+      clock: system.clock,
+      executors: ['shell', 'worker'],
+      workers: work.workers,
+      log: new SimLog({}, (level, message, fields) => this.#noteLine(level, message, fields)),
+      access: { tokens: new Tokens(backend), apiToken: null, natsRole: null },
+      makeRequestId: () => `generated-${++this.#requestIds}`,
+    });
+    await this.#await(backend.catchUp().then(() => backend.refreshFacts()));
+  }
+
+  crash(node: SimNode): void {
+    node.crash(this.#random, 'prefix');
+  }
+
+  /** Sends the requests concurrently, so that the leader prepares each without seeing the effects of the others. */
+  send(requests: readonly ApiRequest[]): Promise<Reply[]> {
+    const http = this.#http;
+    assert.ok(http !== undefined, 'the cluster has been started');
+    return this.#await(
+      Promise.all(requests.map(({ method, url, body, headers }) => http.call(method, url, body, headers))),
+    );
+  }
+
+  async runFor(virtualMs: number): Promise<void> {
+    let isOver = false;
+    this.#clock.after(virtualMs, () => {
+      isOver = true;
+    });
+    while (!isOver) this.#step();
+    await turn();
+  }
+
+  /** Sets all wall clocks forward, which is much cheaper than running the timers in between. */
+  jump(wallMs: number): void {
+    for (const node of [this.server, this.agent]) node.skewMs += wallMs;
+  }
+
+  async #await<Value>(promise: Promise<Value>): Promise<Value> {
+    let isSettled = false;
+    const settle = () => {
+      isSettled = true;
+    };
+    promise.then(settle, settle);
+    await this.#until(() => isSettled);
+    return promise;
+  }
+
+  async #until(isTrue: () => boolean): Promise<void> {
+    const untilMs = this.#clock.monotonic() + WAIT_MS_MAX;
+    for (;;) {
+      await turn();
+      this.#takeTurns();
+      if (isTrue()) return;
+      assert.ok(this.#clock.monotonic() < untilMs, `timed out waiting for ${isTrue}`);
+      this.#step();
+    }
+  }
+
+  #step(): void {
+    this.#clock.runNext();
+    this.#takeTurns();
+  }
+
+  #takeTurns(): void {
+    this.#turns.runAll();
+    if (this.#failures.length > 0) throw this.#failures[0];
+  }
+
+  /** Some exceptions are caught and only logged. */
+  #noteLine(level: string, message: string, fields: object): void {
+    if (level === 'error') this.#failures.push(new Error(`error logged: ${message} ${JSON.stringify(fields)}`));
+  }
+
+  #surroundings(): Surroundings {
+    const [clock, random] = [this.#clock, this.#random];
+    const onStart = () => ({
+      runMs: pick(random, RUN_MS),
+      outcome: pick(random, ['succeeded', 'succeeded', 'failed'] as const),
+      outputBytes: 5,
+    });
+    return {
+      clock,
+      turns: this.#turns,
+      network: new MemoryNetwork({ clock, cluster: CLUSTER_UUID }),
+      zonesOf: () => schedules.zones,
+      serverIds: () => [SERVER_ID],
+      writeDelayMs: () => 1,
+      hopMs: () => 0,
+      isThreaded: false,
+      isNewer: () => false,
+      executor: (_node, life) => new SimExecutor({ clock: life.main.clock, onStart }),
+      messenger: () => SILENT,
+      probes: () => ({
+        onApplied: (state, entry, events) => {
+          try {
+            this.replica.follow(state, entry, events);
+          } catch (error) {
+            this.#failures.push(error);
+          }
+        },
+      }),
+      onLine: (_node, level, message, fields) => this.#noteLine(level, message, fields),
+      onFailed: (_node, error) => void this.#failures.push(error),
+      onStopped: () => {},
+      onSend: () => {},
+      onHint: (_node, _about, hear) => void hear(),
+      diskWatch: () => ({ onPromise: () => {}, verdict: () => 'fine', later: (run) => void clock.after(0, run) }),
+    };
+  }
+}
