@@ -6,7 +6,9 @@ import { isFinished } from '../../src/jobs/run.ts';
 import { startsBy } from '../../src/jobs/starts-by.ts';
 import { AUDIT_LISTS } from '../../src/scheduler/state/audit-rows.ts';
 import { calendarsOf } from '../../src/scheduler/state/calendars.ts';
+import { BOOT } from '../../src/scheduler/state/children.ts';
 import { triggersLeft } from '../../src/scheduler/state/children-left.ts';
+import type { RecordRow } from '../../src/scheduler/state/records.ts';
 import type { RequestRow } from '../../src/scheduler/state/request-row.ts';
 import { encodeRow } from '../../src/scheduler/state/row-bytes.ts';
 import { keys, padded } from '../../src/scheduler/state/row-keys.ts';
@@ -14,7 +16,7 @@ import type { FireRow, GenerationRow, RunRow, StateRow } from '../../src/schedul
 import { NEVER_MS } from '../../src/scheduler/state/start-by.ts';
 import { hashRow } from '../../src/scheduler/state/state.ts';
 import type { StatusRow } from '../../src/scheduler/state/status-row.ts';
-import { type Machine, makeJob, schedules } from './machine.ts';
+import { type Machine, makeJob } from './machine.ts';
 
 /** What must hold of the rows after every entry. Throws at the first thing that does not. */
 export function checkState(machine: Machine): void {
@@ -144,7 +146,8 @@ function checkChildren(rows: ReadonlyMap<string, StateRow>): void {
   for (const row of rows.values()) {
     if (row.type === 'status' || row.type === 'orphans') listed.push(...row.children);
     if (row.type !== 'job') continue;
-    for (const name of startsBy(row.job).parents) {
+    const { parents, isOnBoot } = startsBy(row.job);
+    for (const name of isOnBoot ? [...parents, BOOT] : parents) {
       named.push(row.uid);
       const parent = rows.get(keys.name(name));
       const list = rows.get(parent?.type === 'name' ? keys.status(parent.uid) : keys.orphans(name));
@@ -262,7 +265,8 @@ function checkGeneration(machine: Machine, uid: string, generation: number, own:
   if (own.some(({ isTrigger }) => isTrigger === true)) return;
   const source = sourceOf(machine, uid, generation);
   const untilMs = generation === status.generation ? status.cursorMs : last.lastMs;
-  const { schedule, context } = schedules.sourceOf(source, 0);
+  if (hasLostCalendar(machine, source)) return;
+  const { schedule, context } = machine.schedules.sourceOf(source, 0);
   const said = countInstants(schedule, context, first.firstMs - 1, untilMs);
   const total = own.reduce((sum, row) => sum + row.count, 0);
   assert.deepEqual(
@@ -270,6 +274,15 @@ function checkGeneration(machine: Machine, uid: string, generation: number, own:
     said,
     `generation ${generation} of ${uid} is what its schedule says`,
   );
+}
+
+/** Times that a calendar has moved cannot be recomputed once that version of the calendar is gone. */
+function hasLostCalendar({ state }: Machine, { exceptions }: Timed): boolean {
+  if (exceptions?.movesTo === undefined) return false;
+  return Object.entries(exceptions.calendars ?? {}).some(([name, version]) => {
+    const newest = state.get<RecordRow<'calendar'>>(keys.record('calendar', name))?.value;
+    return ![newest, ...(newest?.earlier ?? [])].some((kept) => kept?.version === version);
+  });
 }
 
 function sourceOf(machine: Machine, uid: string, generation: number): Timed {

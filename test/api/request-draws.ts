@@ -1,0 +1,374 @@
+/** Random API requests whose names, ids and keys come from small pools, so that they repeat and are derived from one another. */
+import { sha256Hex } from '../../src/base/hash.ts';
+import { type Random, randomInteger } from '../../src/base/random.ts';
+import { hashKey, partsOfRun } from '../../src/jobs/ids.ts';
+import { pick } from '../helpers/seed.ts';
+import { chance } from '../sim/draw.ts';
+import { at } from './http-door.ts';
+import { AGENT_ID, type ApiRequest, type VirtualCluster } from './virtual-cluster.ts';
+
+type Choices = Readonly<Record<string, (job: string) => unknown>>;
+type Draw = readonly [weight: number, draw: () => ApiRequest];
+
+const NAMES = ['x', 'x-0', '__proto__', 'constructor', '_exec', '0-5', 'valueof'];
+const NODES = ['s1', 'a1', 'a1', 'constructor'];
+const DURATIONS = ['1s', '2s', '30s', '11m', '2h'];
+/** At or beyond the bounds of some fields. */
+const ODD_DURATIONS = ['0s', '1ms', '24h', '3650d', '2500000h', '2500000000h'];
+const ODD_TIMES = ['1969-12-31T23:59:59Z', '1970-01-01T00:00:00Z', '9999-12-31T23:59:59Z'];
+const SCHEDULES = [
+  '@manually',
+  '@manually',
+  '@every 2s',
+  '@every 1m',
+  '*/10 * * * * *',
+  '0 0 * * * *',
+  '0 6 12 * * *',
+  '@reboot',
+];
+const CLOSED = [['sat-sun'], ['mon-fri'], ['mon-sun 12:00-12:10'], ['mon-sun 12:05-14:00'], ['01-02'], ['mon-sun'], []];
+const WORKER_ID = 'f'.repeat(32);
+const SECRET = 'webhook-secret';
+const MINUTE_MS = 60_000;
+
+export class RequestDraws {
+  /** Of jobs, limits and calendars alike. */
+  readonly names: readonly string[];
+  readonly #random: Random;
+  readonly #cluster: VirtualCluster;
+  readonly #batches = ['m1'];
+  /** From the last response to a worker. */
+  #work = { place: null as unknown, executions: [] as unknown[] };
+  readonly #sent: ApiRequest[] = [];
+  /** Each sequence uses a subset of the features, so that these meet often. */
+  readonly #jobFields: Choices;
+  readonly #runTerms: Choices;
+  readonly #draws: readonly (() => ApiRequest)[];
+
+  constructor(random: Random, cluster: VirtualCluster) {
+    this.#random = random;
+    this.#cluster = cluster;
+    const first = randomInteger(random, 0, NAMES.length - 1);
+    this.names = [...NAMES, ...NAMES].slice(first, first + randomInteger(random, 1, 3));
+    const subset = (choices: Choices, share: number) =>
+      Object.fromEntries(Object.entries(choices).filter(() => chance(random, share)));
+    this.#jobFields = {
+      ...subset(this.#allJobFields(), this.#one(0.1, 0.25, 0.4)),
+      ...subset(this.#parentFields(), 0.45),
+    };
+    this.#runTerms = subset(this.#allRunTerms(), 0.6);
+    const draws = [...this.#commonDraws(), ...this.#rareDraws().filter(() => chance(random, 0.6))];
+    this.#draws = draws.flatMap(([weight, draw]) => Array.from({ length: weight }, () => draw));
+  }
+
+  /** Creates the limits, calendars and jobs that later requests refer to. */
+  opening(): ApiRequest[] {
+    return [
+      ...this.names.flatMap((name) => [this.#limit(name), this.#calendar(name), putPlainJob(name)]),
+      ...this.names.map((name) => this.#put(name)),
+      // The positions in a large batch are numbers that log indexes reach later.
+      ...(chance(this.#random, 0.5) ? [withId(this.#runMany(this.#name(), 150), 'x')] : []),
+    ];
+  }
+
+  next(): ApiRequest {
+    if (this.#sent.length > 0 && chance(this.#random, 0.08)) return pick(this.#random, this.#sent);
+    const request = pick(this.#random, this.#draws)();
+    const keyed = chance(this.#random, 0.6) ? withId(request, this.#id()) : request;
+    this.#sent.push(keyed);
+    return keyed;
+  }
+
+  /** Uses the most common request id again, for when the server has forgotten it. */
+  reusedIds(): ApiRequest[] {
+    return this.names.map((name) => withId(post(`/v1/jobs/${name}/run?wait=false`), 'x'));
+  }
+
+  /** Remembers the ids in a response for later requests. */
+  learn(response: unknown): void {
+    const [batch, place, start] = ['batch', 'place', 'start'].map((field) => at(response, field));
+    if (typeof batch === 'string') this.#batches.push(batch);
+    if (!Array.isArray(start)) return;
+    this.#work = {
+      place,
+      executions: [...this.#work.executions, ...start.map((task) => at(task, 'execution'))].slice(-3),
+    };
+  }
+
+  #commonDraws(): Draw[] {
+    return [
+      [8, () => this.#put(this.#name())],
+      [14, () => post(`${this.#job()}/run?${this.#waiting()}`, this.#run())],
+      [5, () => this.#runMany(this.#name(), this.#one(1, 2, 5, 5, 40))],
+      [2, () => this.#read()],
+      ['executor' in this.#jobFields ? 12 : 0, () => this.#workerCall()],
+    ];
+  }
+
+  #rareDraws(): Draw[] {
+    const jobs = () => this.#many(this.#one(2, 4), () => this.#document(this.#name()));
+    const scope = () => this.#one(`${this.#job()}/%?`, '/v1/%?all=true&', `/v1/%?metadata[team]=${this.#name()}&`);
+    return [
+      [2, () => ({ method: 'PUT', url: `/v1/jobs${this.#one('', '?runoncreate')}`, body: jobs() })],
+      [1, () => ({ method: 'DELETE', url: this.#job() })],
+      [2, () => ({ method: 'DELETE', url: `${this.#job()}/executions` })],
+      [3, () => post(`${this.#job()}/${this.#one('enable', 'enable', 'disable', 'toggle')}`)],
+      [
+        2,
+        () =>
+          post(
+            `${scope().replace('%', 'pause')}${this.#one('', `until=${this.#duration()}`, `until=${this.#time(MINUTE_MS)}`)}`,
+          ),
+      ],
+      [3, () => post(scope().replace('%', 'resume'))],
+      [1, () => post(`${this.#job()}/unquarantine`)],
+      [1, () => post(`${this.#job()}/take?release=${this.#one(true, false)}`)],
+      [1, () => post(`${this.#job()}/versions/${this.#index(-20)}/restore`)],
+      [6, () => post(`/v1/runs/${this.#runId()}/stop?${this.#waiting()}`)],
+      [3, () => post(`/v1/runs/again?state=${this.#one('failed,missed', 'succeeded,cancelled')}&limit=5`)],
+      [2, () => post(`${this.#job()}/run?wait=false&again=${this.#runId()}`)],
+      [8, () => this.#backfill(this.#name())],
+      [6, () => post(`/v1/hooks/${this.#name()}?key=${SECRET}`, this.#one(undefined, 'a', { b: 1 }))],
+      [1, () => post(`/v1/exec?${this.#waiting()}`, { command: 'true' })],
+      [2, () => this.#limit(this.#name())],
+      [2, () => this.#calendar(this.#name())],
+      [1, () => ({ method: 'DELETE', url: `/v1/${this.#one('limits', 'calendars')}/${this.#name()}` })],
+      [2, () => post(`/v1/nodes/${this.#one(...NODES)}/${this.#one('drain', 'undrain', 'undrain')}`)],
+      [1, () => post('/v1/results', [{ name: this.#name(), success_count: 3, status: 'failed' }])],
+      [
+        1,
+        () => ({
+          method: 'PATCH',
+          url: `/v1/settings?${this.#one('default_targets=1', 'keep_fires=1h', 'keep_audit=1h', 'default_zone=Asia/Tokyo')}`,
+        }),
+      ],
+    ];
+  }
+
+  #workerCall(): ApiRequest {
+    const { place, executions } = this.#work;
+    const claimed =
+      place === null ? [] : [...executions, `${this.#runId()}-0-1`].filter(() => chance(this.#random, 0.6));
+    return post('/v1/work', {
+      worker: this.#one(WORKER_ID, WORKER_ID, WORKER_ID, AGENT_ID),
+      name: this.#one('worker', ...NODES),
+      jobs: [this.#name()],
+      slots: 2,
+      place,
+      runs: claimed.map((execution) => ({
+        execution,
+        ended: chance(this.#random, 0.7),
+        error: this.#one(null, null, 'failed'),
+      })),
+      wait: this.#one('0s', '200ms'),
+      leaving: chance(this.#random, 0.05),
+    });
+  }
+
+  #read(): ApiRequest {
+    const url = this.#one(
+      `${this.#job()}${this.#one('', '/runs', '/executions', '/fires', '/missed?times=5', '/why', '/score', '/versions')}`,
+      `/v1/${this.#one('jobs', 'runs', 'runs?group=job', 'runs?state=delayed', 'failures', 'busy', 'members', 'audit', 'limits', 'calendars', 'starts')}`,
+      `/v1/runs?key=${encodeURIComponent(this.#id())}`,
+      `/v1/runs/${this.#runId()}`,
+      `/v1/batches/${pick(this.#random, this.#batches)}`,
+    );
+    return { method: 'GET', url };
+  }
+
+  #allJobFields(): Choices {
+    const duration = () => this.#duration();
+    return {
+      executor: () => 'worker',
+      timezone: () => this.#one('Europe/Berlin', 'America/New_York'),
+      disabled: () => chance(this.#random, 0.2),
+      tags: () => ({ role: this.#one(...NODES) }),
+      metadata: () => ({ team: this.#name() }),
+      retries: () => this.#one(1, 3),
+      retry: () => ({ delay: this.#one('0s', '1s', '11m'), node: this.#one('same', 'other', 'any') }),
+      on_lost: () => 'retry',
+      ephemeral: () => true,
+      starts_at: () => this.#time(this.#one(-1, 1) * MINUTE_MS),
+      expires_at: () => this.#time(this.#one(1, 20) * MINUTE_MS),
+      targets: () => this.#one(1, 2, 'all'),
+      start_within: duration,
+      keep_runs_for: duration,
+      catch_up: () => this.#one('none', 'all'),
+      pause_after: () => this.#one(1, 2),
+      limits: () => Object.fromEntries([[this.#name(), this.#one(1, 2)]]),
+      notify: () => ({ to: ['ops'], slower_than: duration() }),
+      processors: () => ({ log: {} }),
+      must_start_within: duration,
+      must_succeed_by: duration,
+      calendars: () => [this.#name()],
+      on_closed: () => this.#one('next', 'previous'),
+      blackout: () => [this.#name()],
+      jitter: duration,
+      gather: duration,
+      max_runs: () => this.#one(1, 3),
+      delay: duration,
+      key: () => this.#id(),
+      priority: () => 3,
+      timeout: duration,
+    };
+  }
+
+  #parentFields(): Choices {
+    const parent = (name: string) => `${name} ${this.#one('succeeded', 'failed', 'ended')}`;
+    return {
+      parent_job: (job) => this.#otherName(job),
+      after: (job) => [...new Set([this.#otherName(job), this.#otherName(job)])].map(parent),
+    };
+  }
+
+  #allRunTerms(): Choices {
+    return {
+      delay: () => this.#one('0s', this.#duration()),
+      at: () => this.#time(this.#one(-5_000, 2_000, 11 * MINUTE_MS)),
+      key: () => this.#id(),
+      key_for: () => this.#one('0s', this.#duration()),
+      on_same_key: () => this.#one('keep', 'update', 'postpone', 'replace'),
+      concurrency_key: () => this.#one('x', 'x', this.#id()),
+      priority: () => this.#one(0, 5),
+      payload: () => this.#one('a', 'b'),
+    };
+  }
+
+  #put(name: string): ApiRequest {
+    return post(`/v1/jobs${this.#one('', '', '?runoncreate')}`, this.#document(name));
+  }
+
+  #document(name: string): object {
+    const { parent_job, after, ...others } = this.#some(this.#jobFields, name);
+    const parents = after === undefined ? { parent_job } : { after, after_any: chance(this.#random, 0.3) };
+    const fields = this.names.length > 1 ? { ...others, ...parents } : others;
+    const hasParent =
+      this.names.length > 1 && (after === undefined ? parent_job !== undefined : chance(this.#random, 0.5));
+    return {
+      name,
+      schedule: hasParent
+        ? ''
+        : this.#one(...SCHEDULES, `@every ${this.#duration()}`, `@at ${this.#time(this.#one(-5_000, 0, 2_000))}`),
+      executor: 'shell',
+      executor_config: 'executor' in fields ? {} : { command: 'true' },
+      concurrency: this.#one('allow', 'forbid', 'queue', 'replace', 'queue-all'),
+      keep_runs: this.#one(1, 1, 2, 100),
+      webhook_secret: SECRET,
+      ...fields,
+    };
+  }
+
+  #runMany(name: string, count: number): ApiRequest {
+    return post(`/v1/jobs/${name}/runs`, { runs: this.#many(count, () => this.#terms()) });
+  }
+
+  #run(): object {
+    return { ...this.#terms(), ...(chance(this.#random, 0.15) ? { node: this.#one(...NODES) } : {}) };
+  }
+
+  #terms(): object {
+    const { at, ...others } = this.#some(this.#runTerms);
+    const terms = 'delay' in others ? others : { ...others, at };
+    return 'key_for' in terms || 'on_same_key' in terms ? { key: this.#id(), ...terms } : terms;
+  }
+
+  #limit(name: string): ApiRequest {
+    const rate = this.#one('none', 'none', '2/second', '3/minute');
+    return { method: 'PUT', url: `/v1/limits/${name}?units=${this.#one(0, 1, 2, 5)}&rate=${rate}` };
+  }
+
+  #calendar(name: string): ApiRequest {
+    return { method: 'PUT', url: `/v1/calendars/${name}`, body: { closed: this.#one(...CLOSED) } };
+  }
+
+  /** A request id or key: mostly `x`, or what the server might derive from it or from something that it has returned. */
+  #id(): string {
+    const base = this.#one('x', 'x', 'x', this.#name());
+    return this.#one(
+      ...[base, base, base, base],
+      `${base} ${this.#one(0, 1, 2)}`,
+      `${base} ${this.#index(4)}`,
+      `${base} 0 ${this.#index(4)}`,
+      this.#one(sha256Hex(`${base} part 1`), sha256Hex(`${base} job`), `event ${sha256Hex(base)}`, hashKey(base)),
+      this.#one(
+        `again ${this.#runId()}`,
+        this.#runId(),
+        partsOfRun(this.#runId())[1],
+        pick(this.#random, this.#batches),
+      ),
+    );
+  }
+
+  /** A log index near the current one, which callers see in versions and batch ids. */
+  #index(offsetMax: number): number {
+    return Math.max(1, this.#cluster.state.meta.appliedIndex + Math.round(this.#random() * offsetMax));
+  }
+
+  #runId(): string {
+    const { runIds } = this.#cluster.replica;
+    return pick(this.#random, runIds.slice(-this.#one(1, 3, 10, 100))) ?? '0-5-s0';
+  }
+
+  /** Mostly for a time at or near either end of a range in the job's history. */
+  #backfill(name: string): ApiRequest {
+    const fire = pick(this.#random, this.#cluster.replica.fires(name).slice(-4));
+    const atMs = fire && this.#one(fire.firstMs, fire.lastMs, fire.lastMs, fire.firstMs + 10_000, fire.lastMs - 2_000);
+    const time = atMs === undefined ? this.#time(-MINUTE_MS) : new Date(atMs).toISOString();
+    return post(`/v1/jobs/${name}/run?wait=false`, { scheduled_at: time });
+  }
+
+  #time(offsetMs: number): string {
+    if (chance(this.#random, 0.1)) return pick(this.#random, ODD_TIMES);
+    return new Date(this.#cluster.nowMs + offsetMs).toISOString().replace(/\.\d+/, '');
+  }
+
+  #waiting(): string {
+    return this.#one('wait=false', 'wait=false', 'wait=false', 'timeout=100ms');
+  }
+
+  #job(): string {
+    return `/v1/jobs/${this.#name()}`;
+  }
+
+  #name(): string {
+    return pick(this.#random, this.names);
+  }
+
+  #otherName(job: string): string {
+    return (
+      pick(
+        this.#random,
+        this.names.filter((name) => name !== job),
+      ) ?? job
+    );
+  }
+
+  #duration(): string {
+    return pick(this.#random, chance(this.#random, 0.12) ? ODD_DURATIONS : DURATIONS);
+  }
+
+  #some(choices: Choices, job = ''): Record<string, unknown> {
+    const chosen = Object.entries(choices).filter(() => chance(this.#random, 0.5));
+    return Object.fromEntries(chosen.map(([name, draw]) => [name, draw(job)]));
+  }
+
+  #many<Item>(count: number, draw: () => Item): Item[] {
+    return Array.from({ length: count }, draw);
+  }
+
+  #one<const Items extends readonly unknown[]>(...items: Items): Items[number] {
+    return pick(this.#random, items);
+  }
+}
+
+export function putPlainJob(name: string): ApiRequest {
+  return post('/v1/jobs', { name, schedule: '@manually', executor: 'shell', executor_config: { command: 'true' } });
+}
+
+function withId(request: ApiRequest, id: string): ApiRequest {
+  return { ...request, headers: { 'Idempotency-Key': id } };
+}
+
+function post(url: string, body?: unknown): ApiRequest {
+  return { method: 'POST', url, body };
+}

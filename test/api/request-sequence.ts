@@ -1,0 +1,116 @@
+/** Plays one seeded sequence of API requests, waits, clock jumps and crashes, and checks the cluster as it goes. */
+import assert from 'node:assert/strict';
+import { randomInteger } from '../../src/base/random.ts';
+import { TERM_MS_MAX } from '../../src/jobs/run-terms.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { pick } from '../helpers/seed.ts';
+import { chance, sourceFor } from '../sim/draw.ts';
+import { at, type Reply } from './http-door.ts';
+import { putPlainJob, RequestDraws } from './request-draws.ts';
+import { type ApiRequest, VirtualCluster } from './virtual-cluster.ts';
+
+const STEPS = 80;
+const STEPS_PER_CHECK = 10;
+const DAY_MS = 86_400_000;
+/** Request ids are remembered for ten minutes, batches for a week. */
+const JUMPS_MS = [40_000, 601_000, 601_000, 660_000, 3_700_000, 8 * DAY_MS, 200 * DAY_MS];
+const WAITS_MS = [10, 300, 1_100, 2_500, 8_000];
+/** The leader asks a node about an old attempt of a deleted job only every 160 s. */
+const CLEANUP_ROUNDS = 16;
+/** The row types that outlive all jobs. */
+const LASTING = new Set(['node', 'request', 'audit', 'version', 'versions', 'record', 'message']);
+
+export class RequestSequence {
+  /** What has happened, for the failure message. */
+  readonly trace: string[] = [];
+  readonly statuses: number[] = [];
+  readonly cluster: VirtualCluster;
+  readonly #seed: number;
+  readonly #draws: RequestDraws;
+
+  constructor(seed: number, level = KNOWN_LEVEL) {
+    this.#seed = seed;
+    this.cluster = new VirtualCluster(seed, level);
+    this.#draws = new RequestDraws(sourceFor(seed, 0), this.cluster);
+  }
+
+  async play(): Promise<void> {
+    const { cluster } = this;
+    const random = sourceFor(this.#seed, 1);
+    await cluster.start();
+    for (const request of this.#draws.opening()) await this.#send([request]);
+    for (let step = 1; step <= STEPS; step += 1) {
+      const concurrent = chance(random, 0.3) ? randomInteger(random, 2, 5) : 1;
+      await this.#send(Array.from({ length: concurrent }, () => this.#draws.next()));
+      if (chance(random, 0.07)) {
+        this.#jump(pick(random, JUMPS_MS));
+        if (chance(random, 0.6)) await this.#send(this.#draws.reusedIds());
+      }
+      if (chance(random, 0.02)) await this.#restart(pick(random, ['server', 'agent']), pick(random, WAITS_MS));
+      if (chance(random, 0.25)) await this.#wait(pick(random, WAITS_MS));
+      if (step % STEPS_PER_CHECK === 0) cluster.replica.check();
+    }
+    await this.#cleanUp();
+  }
+
+  async #send(requests: readonly ApiRequest[]): Promise<Reply[]> {
+    const first = this.trace.length;
+    const time = new Date(this.cluster.nowMs).toISOString();
+    for (const { method, url, body, headers } of requests)
+      this.trace.push([time, method, url, JSON.stringify(headers), JSON.stringify(body)].join(' '));
+    const replies = await this.cluster.send(requests);
+    for (const [place, { status, json, text }] of replies.entries()) {
+      this.trace[first + place] += ` -> ${status} ${at(json, 'detail') ?? at(json, 'run.id') ?? ''}`;
+      this.statuses.push(status);
+      assert.ok(status < 500, text);
+      this.#draws.learn(json);
+    }
+    return replies;
+  }
+
+  #jump(wallMs: number): void {
+    this.trace.push(`the clock jumps by ${wallMs} ms`);
+    this.cluster.jump(wallMs);
+  }
+
+  #wait(virtualMs: number): Promise<void> {
+    this.trace.push(`${virtualMs} ms pass`);
+    return this.cluster.runFor(virtualMs);
+  }
+
+  async #restart(node: 'server' | 'agent', downMs: number): Promise<void> {
+    this.trace.push(`the ${node} crashes`);
+    this.cluster.crash(this.cluster[node]);
+    await this.#wait(downMs);
+    await this.cluster.start();
+  }
+
+  /** Whatever has happened, every job can be deleted, and none of its rows is left behind. */
+  async #cleanUp(): Promise<void> {
+    const { replica } = this.cluster;
+    const left = () => [...replica.rows()].filter(([, { type }]) => !LASTING.has(type));
+    for (let round = 0; round < CLEANUP_ROUNDS && left().length > 0; round += 1) {
+      replica.check();
+      for (const [, row] of left()) {
+        if (row.type !== 'job') continue;
+        // A job cannot be deleted while it has children, or limits and active runs.
+        const { name } = row.job;
+        await this.#send([putPlainJob(name)]);
+        await this.#send([{ method: 'DELETE', url: `/v1/jobs/${name}` }]);
+      }
+      // A key stays taken for as long as its caller wanted, even if the job is deleted.
+      const { jobs, later = 0 } = this.cluster.state.meta;
+      if (jobs === 0 && later > 0) this.#jump(TERM_MS_MAX);
+      await this.#wait(round * 2_000 + 1_000);
+    }
+    assert.deepEqual(
+      left().map(([key]) => key),
+      [],
+    );
+    assert.ok(replica.check());
+    assert.deepEqual(
+      this.cluster.state.limits.filter(({ used }) => used !== 0),
+      [],
+    );
+  }
+}
