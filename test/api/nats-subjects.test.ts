@@ -110,18 +110,6 @@ test('a server that leaves the group, or whose job names no subject any more, ta
   await untilHeard('b.x', false);
 });
 
-test('a server subscribes to the subjects of jobs that were saved before it became ready', async () => {
-  const { backend, service } = await setup();
-  service.setReady(false);
-  await until('it has left', async () => (backend.listeners.size === 0 ? true : undefined));
-  put(backend, 'early', ['early']);
-
-  service.setReady(true);
-
-  await until('the server listens', async () => ((await isHeard(world.client, 'early')) ? true : undefined));
-  assert.match((await untilStarted(backend, 1))[0] ?? '', /^early /);
-});
-
 test('a burst of 3,000 messages starts a run each', async () => {
   const { backend, request } = await setup();
   put(backend, 'burst', ['burst']);

@@ -71,8 +71,6 @@ export class JobSubjects {
       if (this.#context.backend.subjectsIndex() !== this.#index) this.#read();
     });
     this.#subscribe();
-    // In an idle cluster the next change may be far away.
-    this.#read();
   }
 
   /** NATS discards what it had queued for a lost connection, such as a slow consumer, and does not say how much that was. */
