@@ -76,6 +76,7 @@ export class RunWords {
   }
 
   #holdOf(run: Waiting, view: JobView): Lacking['heldBy'] {
+    if (run.state === 'pending' && view.quarantine !== undefined) return 'quarantined';
     const nowMs = this.#clock.now();
     const isBlackout = run.state === 'pending' && this.#backend.schedules.isBlackout(view, nowMs);
     return isBlackout ? 'blackout' : holdOf(run, view, nowMs);

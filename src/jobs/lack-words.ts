@@ -18,7 +18,7 @@ export interface Lacking {
   /** Shared limits that have too few free units for the job. Absent: nobody has looked. */
   readonly limits?: readonly FullLimit[];
   /** What holds the run in the line: somebody has paused or disabled its job, or the job must not run now. Absent: nothing does. */
-  readonly heldBy?: 'paused' | 'disabled' | 'blackout';
+  readonly heldBy?: 'paused' | 'disabled' | 'blackout' | 'quarantined';
   /** Other jobs that have not ended as the run needs it. Absent: it waits for none. */
   readonly parents?: readonly string[];
 }

@@ -28,6 +28,7 @@ export const WAIT_WORDS = {
   paused: 'until the pause of its job is over',
   disabled: 'until its job is enabled',
   blackout: 'for the end of a blackout, in which its job must not run',
+  quarantined: 'until its job is released from quarantine',
 } as const;
 
 /** Behind "after each success of" the parent: why it starts no child now, by its status. */

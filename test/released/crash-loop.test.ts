@@ -1,32 +1,13 @@
-/**
- * A data directory on which 9c52d5a6 exits at every start. One request id was used for a batch of 40 delayed runs of the job `mail`
- * and then for a single run, which overwrote one of them. The log ends with the entry that ends their delay, and throws.
- */
+/** This build opens a data directory on which 9c52d5a6 exits at every start. */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
-import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
-import { promisify } from 'node:util';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import { type DevNode, metricOf, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
-import { projectRoot } from '../helpers/project-root.ts';
-
-async function start(context: TestContext): Promise<DevNode> {
-  const folder = await temporaryDirectory();
-  const archive = join(projectRoot(), 'test', 'released', 'crash-loop-9c52d5a6.tgz');
-  await promisify(execFile)('tar', ['xzf', archive, '-C', folder]);
-  const node = await startDevNode({ directory: join(folder, 'single'), args: ['--node-name', 'one'] });
-  context.after(() => node.stop());
-  await until('the feature level has risen', async () =>
-    (await node.call('GET', '/v1/cluster')).body['feature_level'] === KNOWN_LEVEL ? true : undefined,
-  );
-  return node;
-}
+import { test } from 'node:test';
+import { type DevNode, metricOf, until } from '../helpers/dev-node.ts';
+import { startCrashLoopNode } from './crash-loop.ts';
 
 const mail = async (node: DevNode) => (await node.call('GET', '/v1/jobs/mail?consistent=true')).body;
 
 test('the node starts, quarantines the damaged job, and runs its remaining runs after the release', async (context) => {
-  const node = await start(context);
+  const node = await startCrashLoopNode(context);
   assert.deepEqual(((await mail(node))['quarantine'] as { commands: string[] }).commands, ['end-delays']);
   assert.equal((await node.call('POST', '/v1/jobs/report/run')).status, 200);
 
@@ -39,7 +20,7 @@ test('the node starts, quarantines the damaged job, and runs its remaining runs 
 });
 
 test('the damaged job can be deleted', async (context) => {
-  const node = await start(context);
+  const node = await startCrashLoopNode(context);
   const errors = await metricOf(node, 'carillon_internal_errors_total');
 
   assert.equal((await node.call('DELETE', '/v1/jobs/mail')).status, 200);

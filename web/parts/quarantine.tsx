@@ -9,19 +9,26 @@ import { capital } from '../words.ts';
 import { Allowed } from './allowed.tsx';
 
 export function quarantineText({ since, index }: NonNullable<Job['quarantine']>, zone: string): string {
-  return `An internal error occurred ${clockAndZone(since, zone)}. The job starts no runs until it is released. The server log has the stack trace (index ${index}).`;
+  return `Cause: an internal error (${clockAndZone(since, zone)}). The job starts no runs until it is released. The server log has the stack trace (index ${index}).`;
 }
 
 export function ReleaseButton({ job }: { readonly job: string }): ReactNode {
   const orders = useOrders();
-  const release = (): void =>
-    orders.mutate([{ method: 'POST', path: `/v1/jobs/${part(job)}/unquarantine` }], {
-      onSuccess: () => say(`${job} is released from quarantine.`),
-      onError: (error) => say(`${capital(error.message)}.`),
-    });
+  // A promise, because this button may be gone before the response arrives, and `mutate` would then drop its callbacks.
+  const release = (): Promise<void> =>
+    orders.mutateAsync([{ method: 'POST', path: `/v1/jobs/${part(job)}/unquarantine` }]).then(
+      () => say(`${job} is released from quarantine.`),
+      (error: Error) => say(`${capital(error.message)}.`),
+    );
   return (
     <Allowed to="unquarantine">
-      <button type="button" className="small" disabled={orders.isOff} aria-label={`Release: ${job}`} onClick={release}>
+      <button
+        type="button"
+        className="small"
+        disabled={orders.isOff}
+        aria-label={`Release: ${job}`}
+        onClick={() => void release()}
+      >
         Release
       </button>
     </Allowed>

@@ -1,0 +1,23 @@
+/** A quarantined job in the web UI. */
+import { test } from 'node:test';
+import { startCrashLoopNode } from '../released/crash-loop.ts';
+import { startBrowser } from './browser.ts';
+
+test('a quarantined job is shown in the job list, on its page and in the overview, and can be released', async (t) => {
+  const [browser, { url }] = await Promise.all([startBrowser(), startCrashLoopNode(t)]);
+  t.after(() => browser.close());
+  const tab = await (await browser.newContext()).newPage();
+  await tab.goto(`${url}/ui/jobs`);
+  await tab.getByRole('row', { name: /mail.*quarantined/ }).waitFor();
+  await tab.goto(`${url}/ui/jobs/mail`);
+  await tab.getByRole('alert').filter({ hasText: 'Quarantined.' }).waitFor();
+  await tab.goto(`${url}/ui/`);
+  const notice = tab.getByRole('link', { name: 'mail is quarantined' });
+  await notice.waitFor();
+  await tab.getByText('until its job is released from quarantine').waitFor();
+
+  await tab.getByRole('button', { name: 'Release: mail' }).click();
+
+  await tab.getByText('mail is released from quarantine.').waitFor();
+  await tab.getByRole('heading', { name: /^All is well/ }).waitFor();
+});
