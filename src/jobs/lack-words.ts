@@ -18,7 +18,7 @@ export interface Lacking {
   /** Concurrency limits with too few free units for the job. Absent if they were not checked. */
   readonly limits?: readonly FullLimit[];
   /** Set if the run is blocked because its job is paused, disabled or in a blackout. */
-  readonly heldBy?: 'paused' | 'disabled' | 'blackout';
+  readonly heldBy?: 'paused' | 'disabled' | 'blackout' | 'quarantined';
   /** Parent jobs that have not yet finished with the required outcome. */
   readonly parents?: readonly string[];
 }
