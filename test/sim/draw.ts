@@ -56,5 +56,7 @@ export const SOURCES = {
   costs: 43,
   zones: 44,
   programs: 45,
+  fields: 46,
+  events: 47,
   outliving: 100,
 } as const;

@@ -3,8 +3,8 @@ import { FOUND_SEEDS } from './found-seeds.ts';
 import { pass } from './passing.ts';
 import { EVENTS_DEFAULT, simulate } from './simulate.ts';
 
-for (const { seed, what, events = EVENTS_DEFAULT } of FOUND_SEEDS) {
+for (const { seed, what, events = EVENTS_DEFAULT, hasAllFields = false } of FOUND_SEEDS) {
   test(`seed ${seed}, which once showed that ${what}, passes`, async () => {
-    pass(await simulate({ seed, events }));
+    pass(await simulate({ seed, events, hasBasicJobs: !hasAllFields }));
   });
 }

@@ -7,6 +7,8 @@ export interface FoundSeed {
   readonly what: string;
   /** Under faults. Absent: the usual number. */
   readonly events?: number;
+  /** It was found with the draws of `job-field-draws.ts`. Absent: it runs without them, as with `--basic-jobs`. */
+  readonly hasAllFields?: true;
   /** The last commit in which the seed shows it, with its fix undone; of this repository. */
   readonly commit: string;
 }

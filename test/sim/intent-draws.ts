@@ -16,13 +16,10 @@ import { type ClusterSettings, DEFAULT_CLUSTER_SETTINGS } from '../../src/schedu
 import type { State } from '../../src/scheduler/state/state.ts';
 import type { StatusRow } from '../../src/scheduler/state/status-row.ts';
 import { chance, pick } from './draw.ts';
-import { drawClosure, drawJob, drawName, drawTags, drawZone, LIMITS, TEAMS } from './job-draws.ts';
+import { drawClosure, drawJob, drawName, drawTags, drawZone, type JobDrawing, LIMITS, TEAMS } from './job-draws.ts';
+import { RUN_KEYS } from './job-field-draws.ts';
 
-export interface Drawing {
-  readonly random: Random;
-  readonly nowMs: number;
-  /** As the server has it that is asked. */
-  readonly state: State;
+export interface Drawing extends JobDrawing {
   /** Names of all nodes. */
   readonly nodes: readonly string[];
 }
@@ -254,7 +251,7 @@ const RUN_CHANGES: { readonly [Name in keyof Required<RunChange>]: Draw<NonNulla
 const RUN_TERMS: { readonly [Name in keyof Required<RunTerms>]: Draw<NonNullable<RunTerms[Name]>> } = {
   atMs: { level: 9, draw: ({ random, nowMs }) => nowMs + randomInteger(random, -1_000, 60_000) },
   delayMs: { level: 9, draw: ({ random }) => randomInteger(random, 0, 30_000) },
-  key: { level: 9, draw: ({ random }) => pick(random, ['customer-1', 'customer-2']) },
+  key: { level: 9, draw: ({ random }) => pick(random, RUN_KEYS) },
   keyForMs: { level: 9, draw: ({ random }) => randomInteger(random, 1, 60_000) },
   concurrencyKey: { level: 9, draw: ({ random }) => pick(random, ['customer-1', 'customer-2']) },
   priority: { level: 9, draw: ({ random }) => randomInteger(random, 0, 9) },

@@ -19,14 +19,17 @@ import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type { JobRow, MetaRow, NameRow, RunRow } from '../../src/scheduler/state/rows.ts';
 import type { State } from '../../src/scheduler/state/state.ts';
 import type { JobView } from '../../src/scheduler/state/views.ts';
+import { AfterChecks } from './after-checks.ts';
 import { checkNoted } from './audit-checks.ts';
 import { CounterChecks } from './counter-checks.ts';
 import { DelayChecks } from './delay-checks.ts';
+import { EventChecks } from './event-checks.ts';
 import { Ledger } from './ledger.ts';
 import { OrderChecks } from './order-checks.ts';
 import { PolicyChecks } from './policy-checks.ts';
 import { RunChecks } from './run-checks.ts';
 import type { SimNode } from './sim-node.ts';
+import { TermChecks } from './term-checks.ts';
 import { TriggerChecks } from './trigger-checks.ts';
 import { check } from './violation.ts';
 import { Voters } from './voters.ts';
@@ -89,6 +92,7 @@ export class Invariants {
   readonly lateFinishes = new Set<string>();
   readonly deletedJobs = new Set<string>();
   readonly voters = new Voters();
+  readonly events = new EventChecks();
   /** Null: this cluster goes on from no backup. */
   lost: Lost | null = null;
   readonly #counters = new CounterChecks();
@@ -97,6 +101,8 @@ export class Invariants {
   readonly #orders = new OrderChecks();
   readonly #runs: RunChecks;
   readonly #triggers = new TriggerChecks();
+  readonly #after: AfterChecks;
+  readonly #terms = new TermChecks();
   readonly #leaders = new Map<number, string>();
   readonly #assigned = new Map<string, { readonly node: string; readonly index: number }>();
   readonly #endedRuns = new Set<string>();
@@ -114,6 +120,7 @@ export class Invariants {
   constructor({ zones, nameOf }: { readonly zones: Zones; readonly nameOf: (id: string) => string }) {
     this.ledger = new Ledger(zones);
     this.#runs = new RunChecks(this.ledger);
+    this.#after = new AfterChecks(this.ledger);
     this.#policies = new PolicyChecks(zones);
     this.#nameOf = nameOf;
   }
@@ -180,6 +187,8 @@ export class Invariants {
     const command = entry.kind === 'command' ? decodeCommand(entry.data) : undefined;
     if (command !== undefined) this.#count(state, command, events);
     for (const event of events) this.#record(state, event);
+    this.#after.settle(state);
+    if (command !== undefined) this.#checkRequestedRuns(state, command, events);
     this.#orders.record(state, events, (row) => this.#policies.isHeld(state, row));
     if (command?.type === 'renew-zones')
       for (const { closing } of command.jobs) this.ledger.planAnew(state, closing.uid);
@@ -296,6 +305,18 @@ export class Invariants {
     this.#counters.applied(state, command, events, isNew);
   }
 
+  #checkRequestedRuns(state: State, command: Command, events: readonly StateEvent[]): void {
+    const asked = command.type === 'run-job' ? [command] : command.type === 'run-jobs' ? command.runs : [];
+    const answered = events.find((event) => event.type === 'answered');
+    if (asked.length === 0 || answered?.isStale !== false) return;
+    const { result } = answered;
+    for (const [place, outcome] of (result.type === 'runs' ? result.runs : [result]).entries()) {
+      if (outcome.type !== 'run') continue;
+      this.events.record(outcome.run, state.meta.loggedMs);
+      if (outcome.isRepeated !== true) this.#terms.record(state, outcome.run, asked[place]?.terms);
+    }
+  }
+
   /**
    * A refusal is not kept: a repeat may find what was missing. Nor is an answer for ever, by logged time: that may leap where a new
    * cluster first went by a clock that was days behind.
@@ -311,12 +332,14 @@ export class Invariants {
     const { appliedIndex: index } = state.meta;
     if (event.type === 'restored') {
       this.ledger.restored(state, this.lost?.uids ?? []);
+      this.#after.restored(state, this.lost?.uids ?? []);
       return this.#counters.restored(state, this.lost?.uids ?? []);
     }
     // What was open in the backup is ended without having been begun here.
     if (state.meta.restoring !== undefined && event.type !== 'answered') return;
     this.#policies.record(state, event);
     this.#triggers.record(state, event);
+    this.#after.record(state, event);
     this.#runs.record(state, event);
     this.#delays.record(state, event);
     switch (event.type) {

@@ -6,6 +6,7 @@ import { isAtLevel } from '../../src/scheduler/state/feature-level.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type { State } from '../../src/scheduler/state/state.ts';
 import { chance, pick } from './draw.ts';
+import { withOtherFields } from './job-field-draws.ts';
 
 const NAMES = ['alpha', 'beta', 'gamma', 'delta', 'epsilon', 'zeta', 'eta', 'theta'] as const;
 /** Programs do the work of these, where a job leaves it to them. */
@@ -53,14 +54,46 @@ export function drawZone(random: Random): string {
 export interface JobDrawing {
   readonly random: Random;
   readonly nowMs: number;
+  /** The state of the server that gets the request. */
   readonly state: State;
+  /** See `Plan`. */
+  readonly hasAllFields: boolean;
 }
 
+type Basics = Pick<
+  Job,
+  | 'name'
+  | 'executor'
+  | 'schedule'
+  | 'parentJob'
+  | 'timezone'
+  | 'metadata'
+  | 'disabled'
+  | 'tags'
+  | 'targets'
+  | 'retries'
+  | 'concurrency'
+  | 'ephemeral'
+  | 'onLost'
+  | 'startWithinMs'
+  | 'keepRuns'
+  | 'processors'
+  | 'startsAtMs'
+  | 'expiresAtMs'
+>;
+type Policies = Pick<Job, 'catchUp' | 'retry' | 'pauseAfter' | 'maxRuns' | 'limits'>;
+
+/** The fields that every seed draws. Adding one changes all seeds, so new fields belong in `job-field-draws.ts`. */
+export type BasicField = keyof Basics | keyof Policies | keyof Times;
+
 export function drawJob(drawing: JobDrawing, name = drawName(drawing.random)): Job {
-  const { random, nowMs, state } = drawing;
+  const job = { ...PLAIN_JOB, ...drawBasics(drawing, name), ...drawPolicies(drawing.random), ...drawTimes(drawing) };
+  return drawing.hasAllFields ? withOtherFields({ ...drawing, job, names: [...NAMES, ...CHILDREN] }) : job;
+}
+
+function drawBasics({ random, nowMs, state }: JobDrawing, name: string): Basics {
   const isChild = (CHILDREN as readonly string[]).includes(name);
   return {
-    ...PLAIN_JOB,
     name,
     executor: isAtLevel(state, 9) && WORKED_FOR.includes(name) && chance(random, 0.5) ? 'worker' : 'shell',
     schedule: isChild ? '' : drawSchedule(random, nowMs),
@@ -79,8 +112,6 @@ export function drawJob(drawing: JobDrawing, name = drawName(drawing.random)): J
     keepRuns: chance(random, 0.3) ? randomInteger(random, 1, 5) : 100,
     processors: chance(random, 0.1) ? { files: {} } : null,
     ...drawSpan(random, nowMs),
-    ...drawPolicies(random),
-    ...drawTimes(drawing),
   };
 }
 
@@ -138,8 +169,8 @@ function drawSpan(random: Random, nowMs: number): Pick<Job, 'startsAtMs' | 'expi
 }
 
 /** What jobs say about collisions, failures and limits; most say nothing. */
-function drawPolicies(random: Random): Partial<Job> {
-  if (chance(random, 0.5)) return {};
+function drawPolicies(random: Random): (Policies & Partial<Pick<Job, 'concurrency'>>) | undefined {
+  if (chance(random, 0.5)) return undefined;
   return {
     ...(chance(random, 0.5) ? { concurrency: pick(random, ['queue', 'replace', 'queue-all'] as const) } : {}),
     catchUp: pick(random, ['newest', 'none', 'all'] as const),

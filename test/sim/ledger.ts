@@ -7,6 +7,7 @@
 import { CATCH_UP_WINDOW_MS, nextDue } from '../../src/jobs/catch-up.ts';
 import type { FireOutcome, FireReason } from '../../src/jobs/fire.ts';
 import { countInstants, nextInstant } from '../../src/jobs/next.ts';
+import { startsBy } from '../../src/jobs/starts-by.ts';
 import type { Zones } from '../../src/jobs/zone.ts';
 import { Schedules } from '../../src/scheduler/leader/schedules.ts';
 import { versionsNow } from '../../src/scheduler/state/calendars.ts';
@@ -233,7 +234,7 @@ export class Ledger {
     const status = state.get<StatusRow>(keys.status(uid));
     check(status !== undefined, () => `${name}: no status row`);
     const isSpent = row.job.maxRuns !== null && account.started >= row.job.maxRuns;
-    const isQuiet = row.job.disabled || row.job.parentJob !== '' || isSpent;
+    const isQuiet = row.job.disabled || !startsBy(row.job).isScheduled || isSpent;
     check(
       status.cursorMs === account.cursorMs,
       () => `${name}: cursor ${status.cursorMs}, and its fires end at ${account.cursorMs}`,
@@ -306,7 +307,7 @@ export class Ledger {
     if (account === undefined) return;
     const { row } = account;
     // No schedule says how often a parent succeeds: `trigger-checks.ts` counts that.
-    if (row.job.parentJob !== '') return;
+    if (!startsBy(row.job).isScheduled) return;
     const { schedule, context } = this.#schedules.sourceOf(row, account.fromMs);
     const { count } = countInstants(schedule, context, account.fromMs, account.cursorMs);
     const found = account.stretches
@@ -324,8 +325,8 @@ export class Ledger {
 /** A trigger stands in the same list as nominal times, after all that were there. */
 function triggered(account: Account, { firstMs, outcome, reason }: FiredEvent): void {
   const { row, stretches, open } = account;
-  const { name, parentJob, disabled } = row.job;
-  check(parentJob !== '', () => `${name} is triggered at ${firstMs}, and has no parent`);
+  const { name, disabled } = row.job;
+  check(!startsBy(row.job).isScheduled, () => `${name} is triggered at ${firstMs}, and no parent starts it`);
   check(disabled === (reason === 'disabled'), () => `${name} is triggered at ${firstMs}: ${outcome} ${reason}`);
   check(firstMs >= (stretches.at(-1)?.lastMs ?? 0), () => `${name} is triggered at ${firstMs}, before its last fire`);
   stretches.push({ generation: row.generation, firstMs, lastMs: firstMs, count: 1 });

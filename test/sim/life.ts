@@ -8,6 +8,7 @@ import type { Clock, Timer } from '../../src/base/time.ts';
 import type { RunningNode } from '../../src/node/node.ts';
 import type { VirtualTurns } from '../actors/virtual-turns.ts';
 import type { VirtualClock, VirtualClockView } from '../base/virtual-clock.ts';
+import type { SimDoors } from './sim-doors.ts';
 
 export interface LifeOptions {
   readonly clock: VirtualClock;
@@ -34,6 +35,8 @@ export class Life {
   /** Tells its run host that the process is gone. */
   onOver: (() => void) | undefined;
   node: RunningNode | undefined;
+  /** Opened when the first event is sent. */
+  doors: SimDoors | undefined;
   readonly main: Thread;
   /** The same one, where the node has but one. */
   readonly consensus: Thread;

@@ -11,7 +11,7 @@ import { EVENTS_DEFAULT, type SimulationReport, simulate } from './simulate.ts';
 import { Tally } from './tally.ts';
 
 const USAGE =
-  'npm run sim -- [--seeds 10] [--from 1] [--jobs 1] [--minutes M] [--events N] [--trace FILE] [--keep-going]';
+  'npm run sim -- [--seeds 10] [--from 1] [--jobs 1] [--minutes M] [--events N] [--trace FILE] [--keep-going] [--basic-jobs]';
 const { values } = readArguments('sim', USAGE, {
   options: {
     seeds: { type: 'string', default: '10' },
@@ -21,11 +21,15 @@ const { values } = readArguments('sim', USAGE, {
     minutes: { type: 'string' },
     trace: { type: 'string' },
     'keep-going': { type: 'boolean', default: false },
+    /** See `withBasicJobs`. */
+    'basic-jobs': { type: 'boolean', default: false },
     /** A process of another one: it is told which seeds to run. */
     worker: { type: 'boolean', default: false },
   },
 });
 const events = wholeNumber('events', values.events);
+const options = { hasLosses: true, events, hasBasicJobs: values['basic-jobs'] };
+const flags = options.hasBasicJobs ? ['--basic-jobs'] : [];
 if (values.worker) serve();
 else await main();
 
@@ -34,7 +38,7 @@ async function main(): Promise<void> {
   const from = wholeNumber('from', values.from);
   const jobs = Math.max(1, wholeNumber('jobs', values.jobs));
   const minutes = values.minutes === undefined ? Number.POSITIVE_INFINITY : Number(values.minutes);
-  const tally = new Tally(seeds, events);
+  const tally = new Tally(seeds, events, flags);
   const endMs = performance.now() + minutes * 60_000;
   let next = from;
   let isOver = false;
@@ -53,15 +57,14 @@ async function main(): Promise<void> {
 async function runHere(take: () => number | undefined, told: (report: SimulationReport) => void): Promise<void> {
   const file = values.trace === undefined ? undefined : openSync(values.trace, 'w');
   const sink = file === undefined ? {} : { sink: (line: string) => writeSync(file, line) };
-  for (let seed = take(); seed !== undefined; seed = take())
-    told(await simulate({ hasLosses: true, seed, events, ...sink }));
+  for (let seed = take(); seed !== undefined; seed = take()) told(await simulate({ ...options, seed, ...sink }));
   if (file !== undefined) closeSync(file);
 }
 
 /** In a process of its own, which gets its seeds one by one: they take unequally long. */
 function runElsewhere(take: () => number | undefined, told: (report: SimulationReport) => void): Promise<void> {
   return new Promise((resolve, reject) => {
-    const child = fork(fileURLToPath(import.meta.url), ['--worker', '--events', String(events)], {
+    const child = fork(fileURLToPath(import.meta.url), ['--worker', '--events', String(events), ...flags], {
       execArgv: process.execArgv,
     });
     let seed = take();
@@ -85,7 +88,7 @@ function runElsewhere(take: () => number | undefined, told: (report: SimulationR
 
 function serve(): void {
   process.on('message', (seed: number) => {
-    void simulate({ hasLosses: true, seed, events }).then((report) => process.send?.(report));
+    void simulate({ ...options, seed }).then((report) => process.send?.(report));
   });
 }
 

@@ -16,6 +16,8 @@ export interface Mistake extends Place {
   readonly also?: readonly Place[];
   /** Caught within so many seeds. */
   readonly seedsMax: number;
+  /** It needs the draws of `job-field-draws.ts`. Absent: its seeds run with `--basic-jobs`. */
+  readonly hasAllFields?: true;
 }
 
 /** Ids go on at the present time, which hides that they do not go on behind those of the lost cluster. */

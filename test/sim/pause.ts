@@ -1,4 +1,5 @@
 import { isOver, type Pause } from '../../src/jobs/pause.ts';
+import { NO_PARENTS } from '../../src/jobs/starts-by.ts';
 import { statusRow } from '../../src/scheduler/state/applying.ts';
 import type { PauseChange } from '../../src/scheduler/state/intent.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
@@ -16,7 +17,7 @@ export async function pause(world: World, workload: Workload, name: string): Pro
   if (row === undefined) return;
   // A put with a limit or a calendar that is gone would be refused, and a blackout holds what waits.
   const free = { limits: null, calendars: null, blackout: null };
-  const job = { ...row.job, schedule: '@manually', parentJob: '', disabled: false, ...free };
+  const job = { ...row.job, schedule: '@manually', ...NO_PARENTS, disabled: false, ...free };
   await call(world, workload, workload.make({ type: 'put-job', job, runOnCreate: false }), `'${name}' paused`);
 }
 

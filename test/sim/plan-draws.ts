@@ -25,6 +25,7 @@ export function drawPlan(seed: number): Plan {
     ...drawLastTrials(sourceFor(seed, SOURCES.lastTrials)),
     rowMs: drawRowMs(sourceFor(seed, SOURCES.costs)),
     ...drawPrograms(sourceFor(seed, SOURCES.programs)),
+    ...drawFields(sourceFor(seed, SOURCES.fields)),
     hasOldZones: chance(sourceFor(seed, SOURCES.zones), 0.3),
     ...drawCopies(sourceFor(seed, SOURCES.oldCopies), isChanging),
     membershipEveryMs: isChanging ? between(random, 300, 10_000) : 0,
@@ -228,6 +229,11 @@ function drawLastTrials(
 /** In few seeds: the loop has to wait for their calls. */
 function drawPrograms(random: Random): Part<'programs' | 'programDeathEveryMs'> {
   return { programs: chance(random, 0.3) ? pick(random, [1, 2]) : 0, programDeathEveryMs: some(random, 5_000, 30_000) };
+}
+
+function drawFields(random: Random): Part<'hasAllFields' | 'eventEveryMs'> {
+  const hasAllFields = chance(random, 0.6);
+  return { hasAllFields, eventEveryMs: hasAllFields ? between(random, 100, 1_500) : 0 };
 }
 
 /** As with other damage: which servers are a majority without them is hard to say while that changes. */

@@ -123,6 +123,10 @@ export interface Plan {
   /** Many calls within a second, all to one server. */
   readonly burstEveryMs: number;
   readonly burstMax: number;
+  /** Jobs also get the fields of `job-field-draws.ts`. */
+  readonly hasAllFields: boolean;
+  /** Webhook calls and NATS messages. */
+  readonly eventEveryMs: number;
   /** Orders to hand leadership over. */
   readonly transferEveryMs: number;
   /** Stops in order of any node. */
@@ -240,6 +244,8 @@ export const QUIET: Plan = {
   operateEveryMs: 1_000,
   burstEveryMs: 0,
   burstMax: 0,
+  hasAllFields: false,
+  eventEveryMs: 0,
   transferEveryMs: 0,
   stopEveryMs: 0,
   drainMsMax: 2_000,
@@ -265,14 +271,19 @@ export const QUIET: Plan = {
 /** After the faults: what is left of a plan, since it says what the cluster is and does, not what goes wrong. */
 export function calmed(plan: Plan): Plan {
   const { voters, agents, spares, fleet, isThreaded, driftMax, keepEntries, logBytesMax, appendBytesMax } = plan;
-  const { rowMs, hasOldZones, programs, isOutlived } = plan;
+  const { rowMs, hasOldZones, programs, isOutlived, hasAllFields } = plan;
   const { appendEntriesMax, inflightMessagesMax, inflightBytesMax, runMsMax, failedShare, slotsMax } = plan;
   const { outageMsMax, isCoreFirst, isHungOnce, isReplaced, isRolledBack, isCrowded, isUpgraded, isTold } = plan;
   const members = { rowMs, hasOldZones, programs, isTold, voters, agents, spares, fleet, isThreaded, driftMax };
   const trials = { isCoreFirst, isHungOnce, isReplaced, isRolledBack, isCrowded, isUpgraded, isOutlived };
   const compaction = { keepEntries, logBytesMax };
   const limits = { ...compaction, appendBytesMax, appendEntriesMax, inflightMessagesMax, inflightBytesMax };
-  return { ...QUIET, ...members, ...trials, ...limits, runMsMax, failedShare, slotsMax, outageMsMax };
+  return { ...QUIET, ...members, ...trials, ...limits, runMsMax, failedShare, slotsMax, outageMsMax, hasAllFields };
+}
+
+/** Without the draws of `job-field-draws.ts` and without events: a seed chosen before those existed keeps its story. */
+export function withBasicJobs(plan: Plan): Plan {
+  return { ...plan, hasAllFields: false, eventEveryMs: 0 };
 }
 
 /** For the first line of a trace: what this plan has that a quiet one has not. */

@@ -38,11 +38,14 @@ export async function plantAndRun(mistake: Mistake, search: Search): Promise<Ver
     // Inside the project, so that packages are found.
     for (const part of ['src', 'test']) cpSync(join(built, part), join(folder, part), { recursive: true });
     for (const place of [mistake, ...(mistake.also ?? [])]) plant(join(folder, 'src', place.file), mistake.name, place);
+    const flags = mistake.hasAllFields === true ? [] : ['--basic-jobs'];
     const end = from + mistake.seedsMax;
     for (let next = from; next < end; ) {
-      const found = await run(folder, { from: next, seeds: end - next, events }, (seed) => onProgress(seed - from + 1));
+      const found = await run(folder, { from: next, seeds: end - next, events, flags }, (seed) =>
+        onProgress(seed - from + 1),
+      );
       if (found.seed === null) return { mistake, ...found };
-      const without = await run(built, { from: found.seed, seeds: 1, events });
+      const without = await run(built, { from: found.seed, seeds: 1, events, flags });
       if (without.seed === null) return { mistake, ...found };
       next = found.seed + 1;
     }
@@ -71,12 +74,12 @@ interface Found {
 /** Seeds one after another, up to the first that fails. */
 function run(
   built: string,
-  seeds: { readonly from: number; readonly seeds: number; readonly events: number },
+  { flags, ...seeds }: Pick<Search, 'from' | 'events'> & { readonly seeds: number; readonly flags: readonly string[] },
   onSeed: (seed: number) => void = () => {},
 ): Promise<Found> {
   const options = Object.entries(seeds).flatMap(([name, value]) => [`--${name}`, String(value)]);
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [join(built, 'test', 'sim', 'main.js'), ...options], {
+    const child = spawn(process.execPath, [join(built, 'test', 'sim', 'main.js'), ...options, ...flags], {
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     let output = '';

@@ -9,6 +9,7 @@ import type { JobRow } from '../../src/scheduler/state/rows.ts';
 import type { StatusRow } from '../../src/scheduler/state/status-row.ts';
 import { meetCrowds } from './crowds.ts';
 import { chance, pick, SOURCES, sourceFor } from './draw.ts';
+import type { EventSenders } from './event-senders.ts';
 import { hangOneDisk } from './hung-disk.ts';
 import { handOver, heedNoWrongHint } from './leadership.ts';
 import type { Membership } from './membership.ts';
@@ -58,9 +59,10 @@ export interface Cast {
   readonly operator: Operator;
   readonly membership: Membership;
   readonly reads: Reads;
+  readonly senders: EventSenders;
 }
 
-export async function recover({ world, workload, operator, membership, reads }: Cast): Promise<void> {
+export async function recover({ world, workload, operator, membership, reads, senders }: Cast): Promise<void> {
   // A write that has begun under faults may still take its time, and a leader with so slow a disk steps down. So may a message, such
   // as the word to take over the lead.
   await world.runFor(Math.max(SLOWEST_WRITE_MS, SLOWEST_MESSAGE_MS, ROOM_TOLD_MS));
@@ -81,6 +83,7 @@ export async function recover({ world, workload, operator, membership, reads }: 
   await readOnEveryServer(world, reads);
   await fireOnTime(world, workload, 'tick');
   await world.levels.rise();
+  await senders.checkService(workload);
   await meetCrowds(world, workload);
   await comeToRest(world, workload);
   await becomeEqual(world);
@@ -180,7 +183,8 @@ async function comeToRest(world: World, workload: Workload): Promise<void> {
 }
 
 function scheduled(world: World): readonly string[] {
-  const isScheduled = ({ schedule, parentJob }: Job) => schedule !== '@manually' || parentJob !== '';
+  const isScheduled = ({ schedule, parentJob, after }: Job) =>
+    schedule !== '@manually' || parentJob !== '' || after !== null;
   return jobs(world).flatMap((job) => (isScheduled(job) || job.disabled || job.blackout !== null ? [job.name] : []));
 }
 

@@ -1,5 +1,6 @@
 import type { ActorRef } from '../../src/actors/actor.ts';
 import type { ActorSystem } from '../../src/actors/system.ts';
+import type { Backend } from '../../src/api/backend/backend.ts';
 import { CodedError } from '../../src/base/errors.ts';
 import type { Random } from '../../src/base/random.ts';
 import { type LogFields, noMetrics } from '../../src/base/telemetry.ts';
@@ -21,6 +22,7 @@ import { MemoryDrive } from '../store/memory-disk.ts';
 import type { CrashMode } from '../store/memory-storage.ts';
 import { Life, type Thread } from './life.ts';
 import { idWithDisk } from './members.ts';
+import { SimDoors } from './sim-doors.ts';
 import { type DiskWatch, SimDisk, SimLog } from './sim-platform.ts';
 import { placeOnThread, SharedTransport } from './sim-thread.ts';
 
@@ -127,9 +129,9 @@ export class SimNode {
     return this.#life !== undefined && (this.#life.node === undefined || this.#life.promises > 0);
   }
 
-  /** A program waits for an answer, which is another thing that lives in promises. */
+  /** A program waits for an answer, or the server accepts events: both live in promises too. */
   get isCalled(): boolean {
-    return this.#life !== undefined && this.#life.calls > 0;
+    return this.#life !== undefined && (this.#life.calls > 0 || this.#life.doors !== undefined);
   }
 
   /** One of its threads does nothing right now. */
@@ -344,6 +346,16 @@ export class SimNode {
     });
   }
 
+  /** Opens the server for events once in each life. Undefined: it is down, starting or stopping. */
+  openDoors(makeRequestId: () => string, subjects: Backend['subjects']): SimDoors | undefined {
+    const life = this.#life;
+    const backend = life?.node?.backend;
+    if (life === undefined || backend == null || life.isStopping) return undefined;
+    const log = new SimLog({}, (level, message, fields) => this.#world.onLine(this, level, message, fields));
+    life.doors ??= new SimDoors({ backend, clock: life.main.clock, log, metrics: noMetrics, makeRequestId }, subjects);
+    return life.doors;
+  }
+
   /** Asks it to hand its leadership over, as an operator does. `done` hears who leads then; not if the node dies. */
   transfer(timeoutMs: number, done: (leader: string | null) => void): void {
     const life = this.#life;
@@ -357,6 +369,7 @@ export class SimNode {
     const node = life?.node;
     if (life === undefined || node === undefined || life.isStopping) return;
     life.isStopping = true;
+    life.doors?.close();
     const stopped = (async () => {
       await node.transfer(times.transferMs);
       const isDrained = await node.drain(times.drainMs, undefined, times.isRestart);

@@ -1,4 +1,5 @@
 import { SOURCES, sourceFor } from './draw.ts';
+import { EventSenders } from './event-senders.ts';
 import { Faults } from './faults.ts';
 import { Fleet } from './fleet.ts';
 import type { HintCounts } from './hints.ts';
@@ -6,7 +7,7 @@ import { meetImpostors } from './impostors.ts';
 import { loseMost } from './last-server.ts';
 import { Membership, type MembershipCounts } from './membership.ts';
 import { Operator, type OperatorCounts } from './operator.ts';
-import { calmed, type Plan } from './plan.ts';
+import { calmed, type Plan, withBasicJobs } from './plan.ts';
 import { drawPlan } from './plan-draws.ts';
 import { Programs } from './programs.ts';
 import { untilLeader } from './quiet-world.ts';
@@ -26,6 +27,8 @@ export interface SimulationOptions {
   readonly virtualMs?: number;
   /** Default: drawn from the seed. */
   readonly plan?: Plan;
+  /** See `withBasicJobs`. */
+  readonly hasBasicJobs?: boolean;
   readonly sink?: (line: string) => void;
   /**
    * In the end empty servers start under the names of real ones. Then some seeds lose all their nodes, and go on from a backup;
@@ -56,7 +59,15 @@ const LOST_SHARE = 0.07;
 
 /** One seed: a cluster under faults for so many events, then without any until everything has come to rest. */
 export async function simulate(options: SimulationOptions): Promise<SimulationReport> {
-  const { seed, events = EVENTS_DEFAULT, virtualMs, plan = drawPlan(seed), sink } = options;
+  const {
+    seed,
+    events = EVENTS_DEFAULT,
+    virtualMs,
+    plan: whole = drawPlan(seed),
+    hasBasicJobs = false,
+    sink,
+  } = options;
+  const plan = hasBasicJobs ? withBasicJobs(whole) : whole;
   const world = new World({ seed, plan, ...(sink === undefined ? {} : { sink }) });
   const workload = new Workload(world);
   const faults = new Faults(world);
@@ -65,7 +76,8 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   const fleet = new Fleet(world, operator);
   const reads = new Reads(world);
   const registers = new Registers(world);
-  const players = [workload, faults, operator, membership, fleet, reads, registers, new Programs(world)];
+  const senders = new EventSenders(world);
+  const players = [workload, faults, operator, membership, fleet, reads, registers, new Programs(world), senders];
   let failure: SimulationReport['failure'] = null;
   try {
     for (const node of world.nodes) node.start();
@@ -75,7 +87,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
     for (const player of players) player.isStopped = true;
     fleet.end();
     world.calm();
-    await recover({ world, workload, operator, membership, reads });
+    await recover({ world, workload, operator, membership, reads, senders });
     registers.judge();
     if (options.hasLosses === true) await loseServers(world);
   } catch (error) {

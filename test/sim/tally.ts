@@ -6,14 +6,17 @@ export class Tally {
   failures = 0;
   readonly #seeds: number;
   readonly #eventsEach: number;
+  /** Command-line flags that a replay needs. */
+  readonly #flags: readonly string[];
   readonly #startedMs = performance.now();
   #done = 0;
   #events = 0;
   readonly #sums = { hints: 0, lostHints: 0, wrongHints: 0, transfers: 0, transferred: 0, stops: 0, drained: 0 };
 
-  constructor(seeds: number, eventsEach: number) {
+  constructor(seeds: number, eventsEach: number, flags: readonly string[]) {
     this.#seeds = seeds;
     this.#eventsEach = eventsEach;
+    this.#flags = flags;
   }
 
   add(report: SimulationReport): void {
@@ -49,7 +52,7 @@ export class Tally {
   #tellFailure(seed: number, { message, lastLines }: NonNullable<SimulationReport['failure']>): void {
     this.failures += 1;
     const option = this.#eventsEach === EVENTS_DEFAULT ? '' : ` --events ${this.#eventsEach}`;
-    const replay = `npm run sim -- --seeds 1 --from ${seed}${option}`;
+    const replay = [`npm run sim -- --seeds 1 --from ${seed}${option}`, ...this.#flags].join(' ');
     console.log(
       `\nseed ${seed} fails: ${message}\n\n${lastLines}\nseed ${seed}, commit ${commit()}\nreplay: ${replay}\n`,
     );

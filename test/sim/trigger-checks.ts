@@ -4,7 +4,7 @@ import { triggersLeft } from '../../src/scheduler/state/children-left.ts';
 import type { StateEvent } from '../../src/scheduler/state/event.ts';
 import { isAtLevel } from '../../src/scheduler/state/feature-level.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { NameRow } from '../../src/scheduler/state/rows.ts';
+import type { JobRow, NameRow } from '../../src/scheduler/state/rows.ts';
 import type { State } from '../../src/scheduler/state/state.ts';
 import { check } from './violation.ts';
 
@@ -31,8 +31,8 @@ export class TriggerChecks {
     if (isAtLevel(state, 8) && event.finished?.run.change?.executorConfig?.['command'] !== undefined) return;
     for (const name of event.finished?.job?.dependentJobs ?? []) {
       const uid = state.get<NameRow>(keys.name(name))?.uid;
-      // An ephemeral child may have gone with the same entry.
-      if (uid !== undefined) add(this.#wanted, uid);
+      // An ephemeral child may have gone with the same entry. `after-checks.ts` counts the triggers of jobs with `after`.
+      if (uid !== undefined && state.get<JobRow>(keys.job(uid))?.job.after === null) add(this.#wanted, uid);
     }
   }
 

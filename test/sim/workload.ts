@@ -129,9 +129,10 @@ export class Workload extends Player {
   #draw(server: SimNode): Submission | undefined {
     const state = readableState(server);
     if (state === null) return undefined;
-    const { clock, nodes } = this.world;
+    const { clock, nodes, plan } = this.world;
+    const { hasAllFields } = plan;
     const names = nodes.map(({ name }) => name);
-    const intent = drawIntent({ random: this.random, nowMs: clock.now(), state, nodes: names });
+    const intent = drawIntent({ random: this.random, nowMs: clock.now(), state, nodes: names, hasAllFields });
     return intent === undefined ? undefined : this.make(intent);
   }
 

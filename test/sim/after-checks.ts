@@ -1,0 +1,118 @@
+/**
+ * A model of `after`. A job without a schedule is triggered exactly once each time all of its parents have ended as required since its
+ * last trigger, or one of them with `after_any`. A scheduled run does not start before they have.
+ */
+import { causeOfRun, parseExecutionId, partsOfRun } from '../../src/jobs/ids.ts';
+import type { Job } from '../../src/jobs/job.ts';
+import { CAUSE, type RunState } from '../../src/jobs/run.ts';
+import { startsBy } from '../../src/jobs/starts-by.ts';
+import { triggersLeft } from '../../src/scheduler/state/children-left.ts';
+import type { StateEvent } from '../../src/scheduler/state/event.ts';
+import { keys } from '../../src/scheduler/state/row-keys.ts';
+import type { JobRow, RunRow } from '../../src/scheduler/state/rows.ts';
+import type { State } from '../../src/scheduler/state/state.ts';
+import type { StatusRow } from '../../src/scheduler/state/status-row.ts';
+import type { Ledger } from './ledger.ts';
+import { check } from './violation.ts';
+
+type RunEnded = Extract<StateEvent, { readonly type: 'run-ended' }>;
+/** By parent name: its newest end that the child required. */
+type Ends = ReadonlyMap<string, RunState>;
+
+const FITTING: Readonly<Record<string, readonly RunState[]>> = {
+  succeeded: ['succeeded'],
+  failed: ['failed', 'partially-failed'],
+  ended: ['succeeded', 'failed', 'partially-failed'],
+};
+
+export class AfterChecks {
+  readonly #ledger: Ledger;
+  /** By child uid. */
+  readonly #ends = new Map<string, Ends>();
+  /** By child uid: expected minus recorded triggers. */
+  readonly #owed = new Map<string, number>();
+  /** Runs with a stopped attempt, whose rows may be gone when they end. */
+  readonly #stopped = new Set<string>();
+
+  constructor(ledger: Ledger) {
+    this.#ledger = ledger;
+  }
+
+  restored(state: State, uids: readonly string[]): void {
+    for (const uid of uids) {
+      const { arrived } = state.get<StatusRow>(keys.status(uid)) as StatusRow;
+      this.#ends.set(uid, new Map(arrived.map(({ job, state: end }) => [job, end])));
+    }
+  }
+
+  record(state: State, event: StateEvent): void {
+    if (event.type === 'stopped') this.#stopped.add(parseExecutionId(event.execution)?.run ?? '');
+    if (event.type === 'fired' && event.isTrigger === true && this.#ledger.jobOf(event.uid)?.after != null)
+      this.#owe(event.uid, -1);
+    if (event.type === 'assigned') this.#checkStart(state, event.execution);
+    if (event.type !== 'run-ended' || !this.#countsForChildren(state, event)) return;
+    for (const uid of this.#ledger.uids) this.#arrive(uid, this.#ledger.jobOf(uid) as Job, event);
+  }
+
+  /** After each entry. Later entries may start children that this one left. */
+  settle(state: State): void {
+    if (triggersLeft(state) > 0) return;
+    for (const [uid, owed] of this.#owed) {
+      const name = this.#ledger.jobOf(uid)?.name;
+      check(
+        owed === 0 || name === undefined,
+        () =>
+          `entry ${state.meta.appliedIndex}: ${name} has ${Math.abs(owed)} triggers too ${owed > 0 ? 'few' : 'many'}`,
+      );
+    }
+    this.#owed.clear();
+  }
+
+  /** Neither a stopped run nor a run with another command has done the job's work. */
+  #countsForChildren(state: State, { run, finished }: RunEnded): boolean {
+    const row = state.get<RunRow>(keys.run(...partsOfRun(run)));
+    const { change, stoppedBy } = row ?? finished?.run ?? {};
+    const isStopped = this.#stopped.delete(run) || row?.isStopped === true || stoppedBy !== undefined;
+    return !isStopped && change?.executorConfig?.['command'] === undefined;
+  }
+
+  #arrive(uid: string, job: Job, { job: parent, state: end }: RunEnded): void {
+    if (!isRequired(job, parent, end)) return;
+    const { isScheduled, isOneEnough } = startsBy(job);
+    if (isOneEnough && !isScheduled) return this.#owe(uid, 1);
+    const kept = [...(this.#ends.get(uid) ?? [])].filter(([name, state]) => isRequired(job, name, state));
+    const ends = new Map(kept).set(parent, end);
+    const isTriggered = !isScheduled && isSatisfied(job, ends);
+    this.#ends.set(uid, isTriggered ? new Map() : ends);
+    if (isTriggered) this.#owe(uid, 1);
+  }
+
+  #owe(uid: string, count: number): void {
+    this.#owed.set(uid, (this.#owed.get(uid) ?? 0) + count);
+  }
+
+  /** A run from before the job's last update may have required other parents. */
+  #checkStart(state: State, execution: string): void {
+    const { run = '', attempt } = parseExecutionId(execution) ?? {};
+    const [uid, key] = partsOfRun(run);
+    const row = state.get<JobRow>(keys.job(uid));
+    if (row?.job.after == null || attempt !== 1 || causeOfRun(run) !== CAUSE.schedule) return;
+    const { createdMs = 0 } = state.get<RunRow>(keys.run(uid, key)) ?? {};
+    check(
+      createdMs <= row.openedMs || isSatisfied(row.job, this.#ends.get(uid) ?? new Map()),
+      () => `${execution} is assigned, and ${row.job.name} still waits for ${row.job.after?.join(', ')}`,
+    );
+  }
+}
+
+function isRequired({ after }: Job, parent: string, end: RunState): boolean {
+  return (after ?? []).some((text) => {
+    const [name, required = 'succeeded'] = text.split(' ');
+    return name === parent && FITTING[required]?.includes(end) === true;
+  });
+}
+
+function isSatisfied(job: Job, ends: Ends): boolean {
+  const arrived = [...ends].filter(([parent, end]) => isRequired(job, parent, end));
+  return arrived.length >= (job.afterAny ? 1 : (job.after?.length ?? 0));
+}

@@ -1,0 +1,69 @@
+/**
+ * The production code that turns webhook calls and NATS messages into runs, on the backend of a simulated server. HTTP and the NATS
+ * connection are not simulated: calls and messages are handed over directly.
+ */
+import { type Msg, headers as natsHeaders, type NatsConnection, type SubscriptionOptions } from 'nats';
+import type { Backend } from '../../src/api/backend/backend.ts';
+import type { Answer, ApiContext, Call } from '../../src/api/call.ts';
+import { JobSubjects } from '../../src/api/doors/nats-subjects.ts';
+import { EVENT_CODE } from '../../src/api/start-by-event.ts';
+
+export type DoorParts = Pick<ApiContext, 'backend' | 'clock' | 'log' | 'metrics' | 'makeRequestId'>;
+
+export interface SimSubscription {
+  readonly subject: string;
+  readonly queue: string;
+  /** `id`: the header `Nats-Msg-Id`. */
+  readonly deliver: (subject: string, payload: string, id: string | undefined) => void;
+}
+
+export class SimDoors {
+  readonly subscriptions = new Set<SimSubscription>();
+  readonly #context: ApiContext;
+  readonly #subjects: JobSubjects;
+
+  /** `subjects` replaces the backend's method, which reads the job index: that polls on the real clock. */
+  constructor(parts: DoorParts, subjects: Backend['subjects']) {
+    const backend = new Proxy(parts.backend, {
+      get: (target, name) => {
+        const value: unknown = name === 'subjects' ? subjects : Reflect.get(target, name);
+        return typeof value === 'function' ? value.bind(target) : value;
+      },
+    });
+    this.#context = { ...parts, backend } as ApiContext;
+    this.#subjects = new JobSubjects(this.#context, 'carillon-sim');
+    const connection = { isClosed: () => false, subscribe: this.#subscribe.bind(this) };
+    this.#subjects.use(connection as unknown as NatsConnection);
+  }
+
+  /** Like a message, the call waits while the server's thread is held up, and is lost if the server dies. */
+  callHook(call: Call): Promise<Answer> {
+    return new Promise((resolve) => {
+      this.#context.clock.after(0, () => resolve(EVENT_CODE.hook(this.#context, call)));
+    });
+  }
+
+  close(): void {
+    this.#subjects.use(null);
+  }
+
+  #subscribe(subject: string, { queue = '', callback }: SubscriptionOptions): object {
+    const subscription: SimSubscription = {
+      subject,
+      queue,
+      deliver: (sentTo, payload, id) => {
+        const headers = natsHeaders();
+        if (id !== undefined) headers.set('Nats-Msg-Id', id);
+        const message: Partial<Msg> = { subject: sentTo, data: Buffer.from(payload), headers };
+        this.#context.clock.after(0, () => {
+          if (this.subscriptions.has(subscription)) callback?.(null, message as Msg);
+        });
+      },
+    };
+    this.subscriptions.add(subscription);
+    return {
+      isClosed: () => !this.subscriptions.has(subscription),
+      unsubscribe: () => this.subscriptions.delete(subscription),
+    };
+  }
+}
