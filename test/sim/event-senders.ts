@@ -34,7 +34,7 @@ export class EventSenders extends Player {
   start(): void {
     this.repeat(this.world.plan.eventEveryMs, () => {
       const { random } = this;
-      const [isHook, name, subject] = [chance(random, 0.5), drawName(random), pick(random, SUBJECTS)];
+      const [isHook, name, subject] = [chance(random, 0.5), this.#drawHookName(), pick(random, SUBJECTS)];
       for (let left = chance(random, 0.2) ? randomInteger(random, 2, BURST_MAX) : 1; left > 0; left -= 1)
         this.#send(isHook ? (payload, id) => this.#callAny(name, payload, id) : this.#publish.bind(this, subject));
     });
@@ -75,6 +75,13 @@ export class EventSenders extends Player {
       SERVED_MS,
       () => `a run for ${missing().join(', ')}`,
     );
+  }
+
+  /** Mostly a job that has a webhook. */
+  #drawHookName(): string {
+    const { ledger } = this.world.invariants;
+    const jobs = [...ledger.uids].flatMap((uid) => ledger.jobOf(uid) ?? []).filter((job) => job.webhookSecret !== '');
+    return jobs.length > 0 && chance(this.random, 0.8) ? pick(this.random, jobs).name : drawName(this.random);
   }
 
   #nextPayload(): string {
