@@ -1,4 +1,5 @@
 import { DISASTER_MISTAKES } from './disaster-mistakes.ts';
+import { FIELD_MISTAKES } from './field-mistakes.ts';
 
 /** A small change of the compiled text; `find` must stand in its file exactly once. */
 export interface Place {
@@ -434,6 +435,7 @@ export const MISTAKES: readonly Mistake[] = [
     seedsMax: 160,
   },
   ...DISASTER_MISTAKES,
+  ...FIELD_MISTAKES,
   {
     name: 'messages about what a restore ends are sent before its end, and again after it',
     file: 'scheduler/leader/courier.js',

@@ -1,0 +1,49 @@
+/** Mistakes that only the draws of `job-field-draws.ts` and the events of `event-senders.ts` reveal. */
+import type { Mistake } from './mistakes.ts';
+
+const WITHOUT_FLAG: readonly Mistake[] = [
+  {
+    name: 'a job starts before all parents in its after have ended',
+    file: 'scheduler/state/arrivals.js',
+    find: 'arrived.length === parents.length',
+    replace: 'arrived.length > 0',
+    seedsMax: 20,
+  },
+  {
+    name: 'a scheduled run does not wait for its parents',
+    file: 'scheduler/state/arrivals.js',
+    find: 'arrivedSince(source, row, needsSinceMs) === null',
+    replace: 'false',
+    seedsMax: 20,
+  },
+  {
+    name: 'gathered events do not share a run',
+    file: 'scheduler/state/apply-run-job.js',
+    find: "delayMs: gatherMs, key: '',",
+    replace: 'delayMs: gatherMs,',
+    seedsMax: 20,
+  },
+  {
+    name: 'the default key of a job is ignored',
+    file: 'jobs/run-terms.js',
+    find: "...(key === '' ? {} : { key }),",
+    replace: '',
+    seedsMax: 20,
+  },
+  {
+    name: 'a repeated webhook delivery starts a second run',
+    file: 'api/start-by-event.js',
+    find: 'requestId: call.hook?.delivery',
+    replace: 'requestId: undefined',
+    seedsMax: 20,
+  },
+  {
+    name: 'a server reads the subjects of jobs only once',
+    file: 'api/doors/nats-subjects.js',
+    find: 'if (index === this.#index)',
+    replace: 'if (index === this.#index || this.#index > 0)',
+    seedsMax: 20,
+  },
+];
+
+export const FIELD_MISTAKES: readonly Mistake[] = WITHOUT_FLAG.map((mistake) => ({ ...mistake, hasAllFields: true }));
