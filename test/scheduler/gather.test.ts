@@ -40,3 +40,29 @@ test('without it each event has its own run', () => {
 
   assert.notEqual(event('a'), event('b'));
 });
+
+/** The states of two events, accepted under `queue`, after the job has changed to `replace` while the second one was gathering. */
+function statesAfterEdit(featureLevel: number): readonly (string | undefined)[] {
+  const { machine, event } = setup(null);
+  machine.state.meta = { ...machine.state.meta, featureLevel };
+  const job = { gatherMs: SECOND_MS, natsSubjects: ['orders'] };
+  const endGathering = (id: string): void => {
+    machine.nowMs += SECOND_MS;
+    machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: [id] });
+  };
+  machine.put({ ...job, concurrency: 'queue' });
+  const first = event('a');
+  endGathering(first);
+  const second = event('b');
+  machine.put({ ...job, concurrency: 'replace' });
+  endGathering(second);
+  return [first, second].map((id) => machine.run(id)?.state);
+}
+
+test('a gathered run keeps its place in the queue when its job changes to replace', () => {
+  assert.deepEqual(statesAfterEdit(KNOWN_LEVEL), ['pending', 'delayed']);
+});
+
+test('below level 10 that run bypasses the queue, as in the released build', () => {
+  assert.deepEqual(statesAfterEdit(9), ['cancelled', 'pending']);
+});

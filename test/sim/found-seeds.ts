@@ -281,4 +281,11 @@ export const FOUND_SEEDS: readonly FoundSeed[] = [
     what: 'a server that stopped wrote its meta row beside a flush that hung, and a crash kept only the meta row',
     commit: 'e59dd4f4',
   },
+  {
+    seed: 2_112,
+    events: 8_000,
+    hasAllFields: true,
+    what: 'a gathered run bypassed its queue after its job had changed from queue to replace',
+    commit: 'when all job fields were first drawn',
+  },
 ];

@@ -7,6 +7,7 @@ import { lookForPlace } from './apply-runs.ts';
 import { type Applying, jobRow, patchRun, patchStatus, runRow, statusRow } from './applying.ts';
 import { endBatchTime, isBatch } from './batches.ts';
 import { endDelay, putOff } from './delayed-runs.ts';
+import { isAtLevel } from './feature-level.ts';
 import { contain, containUnlessSuspended } from './quarantine.ts';
 import { RESTORED } from './restored.ts';
 import { keys } from './row-keys.ts';
@@ -47,7 +48,10 @@ function begin(applying: Applying, id: string): void {
   const isScheduled = run.cause === CAUSE.schedule && run.line === undefined;
   if (isScheduled && isOneAtATime(job.job) && statusRow(state, uid).queued !== null)
     return putOff(applying, run, againMs);
-  if ((isScheduled || (isGathered && job.job.concurrency === 'replace')) && makeWay(applying, job)) {
+  // A run that was accepted into a queue waits for its turn there, even if its job has changed to `replace` since.
+  const isInLine = run.line !== undefined && isAtLevel(state, 10);
+  const isReplacing = isGathered && !isInLine && job.job.concurrency === 'replace';
+  if ((isScheduled || isReplacing) && makeWay(applying, job)) {
     // As it is now: a run that was stopped may have given its turn to a neighbour of this one.
     endDelay(applying, runRow(state, id));
     patchStatus(state, uid, { queued: key });
