@@ -306,9 +306,9 @@ export class Invariants {
   }
 
   #checkRequestedRuns(state: State, command: Command, events: readonly StateEvent[]): void {
-    const asked = command.type === 'run-job' ? [command] : command.type === 'run-jobs' ? command.runs : [];
     const answered = events.find((event) => event.type === 'answered');
-    if (asked.length === 0 || answered?.isStale !== false) return;
+    if ((command.type !== 'run-job' && command.type !== 'run-jobs') || answered?.isStale !== false) return;
+    const asked = command.type === 'run-job' ? [command] : command.runs;
     const { result } = answered;
     for (const [place, outcome] of (result.type === 'runs' ? result.runs : [result]).entries()) {
       if (outcome.type !== 'run') continue;

@@ -392,8 +392,8 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'a child that is disabled leaves no trace of its triggers',
     file: 'scheduler/state/apply-ends.js',
-    find: 'if (child !== undefined)',
-    replace: 'if (child !== undefined && !child.job.disabled)',
+    find: 'if (child === undefined)',
+    replace: 'if (child === undefined || child.job.disabled)',
     seedsMax: 20,
   },
   {

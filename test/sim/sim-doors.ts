@@ -43,8 +43,9 @@ export class SimDoors {
     });
   }
 
-  close(): void {
-    this.#subjects.use(null);
+  /** Submits the messages that are still buffered. */
+  close(): Promise<void> {
+    return this.#subjects.close();
   }
 
   #subscribe(subject: string, { queue = '', callback }: SubscriptionOptions): object {
@@ -63,6 +64,7 @@ export class SimDoors {
     this.subscriptions.add(subscription);
     return {
       isClosed: () => !this.subscriptions.has(subscription),
+      drain: async () => void this.subscriptions.delete(subscription),
       unsubscribe: () => this.subscriptions.delete(subscription),
     };
   }

@@ -369,8 +369,8 @@ export class SimNode {
     const node = life?.node;
     if (life === undefined || node === undefined || life.isStopping) return;
     life.isStopping = true;
-    life.doors?.close();
     const stopped = (async () => {
+      if (life.doors !== undefined) await life.doors.close();
       await node.transfer(times.transferMs);
       const isDrained = await node.drain(times.drainMs, undefined, times.isRestart);
       if (isDrained && !life.isOver) {
