@@ -15,10 +15,12 @@ import { type Command, decodeCommand } from '../../src/scheduler/state/command.t
 import type { StateEvent } from '../../src/scheduler/state/event.ts';
 import { idIndex } from '../../src/scheduler/state/id-index.ts';
 import type { Result } from '../../src/scheduler/state/intent.ts';
+import { jobView } from '../../src/scheduler/state/reader.ts';
+import { scopeOf } from '../../src/scheduler/state/requests.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type { JobRow, MetaRow, NameRow, RunRow } from '../../src/scheduler/state/rows.ts';
 import type { State } from '../../src/scheduler/state/state.ts';
-import type { JobView } from '../../src/scheduler/state/views.ts';
+import type { JobView, RunView } from '../../src/scheduler/state/views.ts';
 import { AfterChecks } from './after-checks.ts';
 import { checkNoted } from './audit-checks.ts';
 import { CounterChecks } from './counter-checks.ts';
@@ -314,7 +316,18 @@ export class Invariants {
       if (outcome.type !== 'run') continue;
       this.events.record(outcome.run, state.meta.loggedMs);
       if (outcome.isRepeated !== true) this.#terms.record(state, outcome.run, asked[place]?.terms);
+      const event = command.type === 'run-jobs' ? command.events?.[place] : undefined;
+      if (event !== undefined) this.#recordBatchedEvent(state, event.requestId, outcome.run);
     }
+  }
+
+  /** The event may be repeated later in an entry of its own, and must then get the same run. */
+  #recordBatchedEvent(state: State, requestId: string, run: RunView): void {
+    const scope = scopeOf({ intent: { type: 'run-job', name: run.job }, requestId });
+    const row = state.get<JobRow>(keys.job(partsOfRun(run.id)[0]));
+    if (row === undefined || this.#keptEffect(state, scope) !== undefined) return;
+    const { appliedIndex: index, loggedMs } = state.meta;
+    this.effects.set(scope, { index, loggedMs, result: { type: 'run', job: jobView(state, row), run }, count: 1 });
   }
 
   /**
