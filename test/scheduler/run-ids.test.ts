@@ -1,13 +1,15 @@
 /** Run ids are unique whatever request ids callers send. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { seededRandom } from '../../src/base/random.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { isAnyRunning } from '../../src/scheduler/state/overlaps.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import { Machine, MINUTE_MS } from './machine.ts';
 
-function setup(): Machine {
+function setup(level: number = KNOWN_LEVEL): Machine {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
+  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
   machine.node('n1');
   return machine;
 }
@@ -53,4 +55,28 @@ test('creating a row never overwrites one, whether it is cached or only on disk'
   machine.flush();
   machine.state.replaceStorage(machine.state.storage);
   assert.throws(create, /already exists/);
+});
+
+test('a job whose active runs collided below level 10 recovers, in whatever order they end', () => {
+  for (let seed = 1; seed <= 12; seed += 1) {
+    const machine = setup(9);
+    const uid = machine.put({ name: 'mail', keepRuns: 1, concurrency: seed % 2 === 0 ? 'forbid' : 'replace' });
+    const batch = machine.submit({ type: 'run-jobs', name: 'mail', runs: Array(15).fill({}), isLast: true }, 'import');
+    const runs = batch.type === 'runs' ? batch.runs.flatMap((one) => (one.type === 'run' ? [one.run.id] : [])) : [];
+    runToEnd(machine);
+    runToEnd(machine);
+    assert.ok(runs.includes(runToEnd(machine, 'import')), 'the run ids collide');
+    machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
+
+    const random = seededRandom(seed);
+    while (runs.length > 0) {
+      const [run = ''] = runs.splice(Math.floor(random() * runs.length), 1);
+      machine.submit({ type: 'stop-run', run });
+      // The leader calls this outside `apply`, where nothing contains an exception.
+      assert.equal(isAnyRunning(machine.state, uid), false);
+    }
+    const event = machine.submit({ type: 'run-job', name: 'mail', isEvent: true });
+
+    assert.deepEqual([event.type, machine.status(uid).queued], ['run', null], `seed ${seed}`);
+  }
 });

@@ -211,7 +211,8 @@ export function makeWay(applying: Applying, { uid, job }: JobRow): boolean {
     let key = openHead;
     let targets = 0;
     for (let stopped = 0; key !== null && stopped < REPLACED_MAX && targets < RUN_TARGETS_MAX; stopped += 1) {
-      const run = state.get<RunRow>(keys.run(uid, key)) as RunRow;
+      const run: RunRow | undefined = state.get<RunRow>(keys.run(uid, key));
+      if (run === undefined) break;
       if (isAtLevel(state, 9)) targets += run.targets;
       key = run.older;
       if (run.cause !== CAUSE.backfill) stopOpen(applying, run);

@@ -20,7 +20,8 @@ export function endDelay(applying: Applying, before: RunRow): RunRow {
   removeLater(applying, id, beginsMs);
   if (newer !== null) patchRun(state, uid, newer, { older });
   if (older !== null) patchRun(state, uid, older, { newer });
-  const { delayedRuns, delayedHead, openRuns, openHead, backfills } = statusRow(state, uid);
+  const { delayedRuns, delayedHead, openRuns, openHead: head, backfills } = statusRow(state, uid);
+  const openHead = linkedRun(state, uid, head);
   if (openHead !== null) patchRun(state, uid, openHead, { newer: key });
   patchStatus(state, uid, {
     delayedRuns: delayedRuns - 1,

@@ -84,7 +84,8 @@ function nodesOfOpen(state: State, uid: string, asking?: string): ReadonlyMap<st
   const nodes = new Map<string, boolean>();
   let key = statusRow(state, uid).openHead;
   for (let looks = 0; key !== null; ) {
-    const run = state.get<RunRow>(keys.run(uid, key)) as RunRow;
+    const run: RunRow | undefined = state.get<RunRow>(keys.run(uid, key));
+    if (run === undefined) break;
     const isAsking = key === asking;
     key = run.older;
     if (isAsking) continue;

@@ -4,7 +4,8 @@
  * backfill and of events, which nobody asks for again, are passed.
  */
 import { isAskedFor } from '../../jobs/run.ts';
-import { statusRow } from './applying.ts';
+import { linkedRun, statusRow } from './applying.ts';
+import { isAtLevel } from './feature-level.ts';
 import { keys } from './row-keys.ts';
 import type { RunRow, WaitRow } from './rows.ts';
 import { LONG_WAIT_MS } from './start-by.ts';
@@ -18,11 +19,14 @@ const PARTS_MAX = 100;
 /** Whether a run of the job is open that the next one must not meet. With more open runs than are looked at, one is. */
 export function isAnyInTheWay(state: State, uid: string, isPassed: (run: RunRow) => boolean): boolean {
   let runs = 0;
+  let next: string | null = null;
   for (const run of openRuns(state, uid)) {
     runs += 1;
+    next = run.older;
     if (!isPassed(run) && !(isAskedFor(run.cause) && longWaits(state, run).length > 0)) return true;
   }
-  return runs < statusRow(state, uid).openRuns;
+  // After a run id collision the count stays too high.
+  return isAtLevel(state, 10) ? linkedRun(state, uid, next) !== null : runs < statusRow(state, uid).openRuns;
 }
 
 /** Those that have waited for long, the newest first. */
@@ -46,11 +50,12 @@ export function longWaits(state: State, { id, state: runState, targets, openTarg
   return [];
 }
 
-/** The newest first, up to `ROWS_MAX` rows. */
+/** The newest first, up to `ROWS_MAX` rows. A broken link (`linkedRun`) ends the list: the leader reads it outside `apply` too. */
 export function* openRuns(state: State, uid: string): Iterable<RunRow> {
   let key = statusRow(state, uid).openHead;
   for (let looks = 0; key !== null && looks < ROWS_MAX; ) {
-    const run = state.get<RunRow>(keys.run(uid, key)) as RunRow;
+    const run: RunRow | undefined = state.get<RunRow>(keys.run(uid, key));
+    if (run === undefined) return;
     key = run.older;
     looks += 1 + Math.min(run.targets, PARTS_MAX);
     yield run;
