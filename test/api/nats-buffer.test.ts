@@ -14,6 +14,7 @@ import { REPORT_MS } from '../../src/api/doors/nats-drops.ts';
 import { type Labels, type LogFields, noMetrics, silentLog } from '../../src/base/telemetry.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { DEFAULT_LIMITS } from '../../src/raft/state.ts';
+import { patchStatus } from '../../src/scheduler/state/applying.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import type { Intent } from '../../src/scheduler/state/intent.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
@@ -85,7 +86,7 @@ function setup({ level = KNOWN_LEVEL, job = {}, limits }: Options = {}) {
       .openRuns(uid)
       .toSorted((left, right) => left.group.localeCompare(right.group))
       .map((run) => run.change?.executorConfig?.['body']);
-  return { machine, buffer, intents, outage, dropped, warnings, publish, pass, statuses, payloads };
+  return { machine, uid, buffer, intents, outage, dropped, warnings, publish, pass, statuses, payloads };
 }
 
 function numbers(count: number): readonly string[] {
@@ -196,6 +197,17 @@ test('drops that the job asks for have reasons of their own', async () => {
 
   assert.deepEqual([forbidding.statuses(), forbidding.dropped], [[202, 409, 409], { overlap: 2 }]);
   assert.deepEqual([disabled.statuses(), disabled.dropped], [[404, 404, 404], { disabled: 3 }]);
+});
+
+test('messages for a quarantined job are not counted as an expected overlap', async () => {
+  const { machine, uid, publish, pass, statuses, dropped } = setup({ job: { concurrency: 'forbid' } });
+  patchStatus(machine.state, uid, { quarantine: { sinceMs: 0, index: 1, commands: ['fire'] } });
+  machine.state.meta = { ...machine.state.meta, quarantined: 1 };
+
+  publish(numbers(3));
+  await pass();
+
+  assert.deepEqual([statuses(), dropped], [[409, 409, 409], { refused: 3 }]);
 });
 
 test('shutdown submits what is buffered', async () => {

@@ -119,3 +119,25 @@ test("a caller's key that looks like the key of a repeat neither prevents nor re
     assert.deepEqual([at(listed.json, 'items.length'), at(listed.json, 'items.0.key')], [1, key]);
   }
 });
+
+test("a job's default key that looks like the key of a repeat does not prevent the repeat", async () => {
+  const api = overrides();
+  api.backend.allRuns = async (filter) => {
+    const page = await listRuns(diskOf(api.machine), filter);
+    return page && { ...page, index: 0 };
+  };
+  await api.put({ command: 'true' });
+  const first = await api.run('runner', {});
+  const failed = String(at(first.json, 'run.id'));
+  api.configOf(first);
+  api.machine.finish(`${failed}-0-1`, 'failed');
+  const key = `again ${failed}`;
+  await api.put({ command: 'true', key });
+  const byDefault = await api.run('runner', {});
+
+  const explicit = await api.run('runner', { key });
+  const repeat = await api.ask('admin', 'POST', '/v1/runs/again');
+
+  assert.equal(at(explicit.json, 'run.id'), at(byDefault.json, 'run.id'));
+  assert.deepEqual([at(repeat.json, 'items.0.state'), at(repeat.json, 'items.0.repeated')], ['pending', undefined]);
+});

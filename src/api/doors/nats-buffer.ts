@@ -5,10 +5,11 @@
  *   NATS ──► queue of the job ──► batch ──► log ──► response
  *                   ▲───── backpressure, no leader ──┘
  */
-import { CodedError, type ErrorCode, noSuch } from '../../base/errors.ts';
+import { CodedError, type ErrorCode, messageOf, noSuch } from '../../base/errors.ts';
 import { pauseOn } from '../../base/pause-on.ts';
 import type { Job } from '../../jobs/job.ts';
 import { RUN_CHANGE_BYTES_MAX } from '../../jobs/run.ts';
+import { overlapMessage } from '../../scheduler/state/apply-run-job.ts';
 import { COMMAND_ITEMS_MAX } from '../../scheduler/state/command.ts';
 import type { Answer, ApiContext } from '../call.ts';
 import { problem, problemOf } from '../problem.ts';
@@ -212,5 +213,5 @@ function reasonOf(error: unknown, job: Job | undefined, { body }: JobMessage): D
   if (code === 'too-large' || (code === 'invalid' && body.byteLength > RUN_CHANGE_BYTES_MAX)) return 'too-large';
   if (code === 'invalid') return 'invalid';
   if (code === 'not-found' && job?.disabled === true) return 'disabled';
-  return code === 'conflict' && job?.concurrency === 'forbid' ? 'overlap' : 'refused';
+  return job !== undefined && messageOf(error) === overlapMessage(job) ? 'overlap' : 'refused';
 }

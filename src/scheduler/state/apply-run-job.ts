@@ -4,6 +4,7 @@ import { partsOfRun } from '../../jobs/ids.ts';
 import { neededInputs } from '../../jobs/inputs.ts';
 import type { Job } from '../../jobs/job.ts';
 import { mergeRunChange } from '../../jobs/merge-run-change.ts';
+import { storedKey } from '../../jobs/repeat-key.ts';
 import { CAUSE, type RunChange } from '../../jobs/run.ts';
 import { type RunTerms, termsFor } from '../../jobs/run-terms.ts';
 import { startsBy } from '../../jobs/starts-by.ts';
@@ -116,7 +117,7 @@ function submitRun(applying: Applying, row: JobRow, asked: Asked): RunOutcome {
   const terms = isEvent
     ? (asked.terms ?? termsOfEvent(row.job, change))
     : scheduledAtMs === undefined
-      ? termsFor(row.job, asked.terms)
+      ? termsOfJob(applying, row.job, asked.terms)
       : (asked.terms ?? {});
   const [missing] = change === undefined && !isEvent ? neededInputs(row.job.inputs) : [];
   if (missing !== undefined) {
@@ -136,7 +137,8 @@ function submitRun(applying: Applying, row: JobRow, asked: Asked): RunOutcome {
   if (full !== undefined) return full;
   if (!isDelayed && targets.length === 0 && !hasRoomToWait(state)) return tooManyWait(state);
   const isMeeting = isEvent && !isDelayed;
-  if (isMeeting && isForbidden(state, row)) return { type: 'refused', code: 'conflict', message: forbidden(row) };
+  if (isMeeting && isForbidden(state, row))
+    return { type: 'refused', code: 'conflict', message: overlapMessage(row.job) };
   const isQueued = isMeeting && row.job.concurrency === 'replace' && makeWay(applying, row);
   // Only now: a call that is refused stops nothing.
   if (terms.onSameKey === 'replace' && known !== undefined && 'type' in known) stopOpen(applying, known);
@@ -145,12 +147,18 @@ function submitRun(applying: Applying, row: JobRow, asked: Asked): RunOutcome {
 
 /** The run that a put asks for, as a call that says no terms of its own. */
 export function runOnCreate(applying: Applying, row: JobRow, asked: Pick<Asked, 'requestId' | 'targets'>): void {
-  const terms = termsFor(row.job);
+  const terms = termsOfJob(applying, row.job);
   if (terms.key !== undefined && runWithKey(applying, row.uid, terms.key) !== undefined) return;
   makeRun(applying, row, asked, { terms, beginsMs: applying.loggedMs + (terms.delayMs ?? 0) });
 }
 
-function forbidden({ job: { name } }: JobRow): string {
+/** The job's default key is stored as a caller's key is, so that it never equals a key of `run again`. */
+function termsOfJob({ state }: Applying, job: Job, given?: RunTerms): RunTerms {
+  const key = isAtLevel(state, 10) ? storedKey(job.key) : job.key;
+  return termsFor(key === job.key ? job : { ...job, key }, given);
+}
+
+export function overlapMessage({ name }: Job): string {
   return `the event starts no run of job '${name}': another one is open, and its concurrency is forbid`;
 }
 
