@@ -7,6 +7,8 @@ export interface FoundSeed {
   readonly what: string;
   /** Under faults. Absent: the usual number. */
   readonly events?: number;
+  /** It was found with the draws of `job-field-draws.ts`. Absent: it runs without them, as with `--basic-jobs`. */
+  readonly hasAllFields?: true;
   /** The last commit in which the seed shows it, with its fix undone; of this repository. */
   readonly commit: string;
 }
@@ -278,5 +280,12 @@ export const FOUND_SEEDS: readonly FoundSeed[] = [
     events: 8_000,
     what: 'a server that stopped wrote its meta row beside a flush that hung, and a crash kept only the meta row',
     commit: 'e59dd4f4',
+  },
+  {
+    seed: 2_112,
+    events: 8_000,
+    hasAllFields: true,
+    what: 'a gathered run bypassed its queue after its job had changed from queue to replace',
+    commit: 'when all job fields were first drawn',
   },
 ];

@@ -15,18 +15,23 @@ import { type Command, decodeCommand } from '../../src/scheduler/state/command.t
 import type { StateEvent } from '../../src/scheduler/state/event.ts';
 import { idIndex } from '../../src/scheduler/state/id-index.ts';
 import type { Result } from '../../src/scheduler/state/intent.ts';
+import { jobView } from '../../src/scheduler/state/reader.ts';
+import { scopeOf } from '../../src/scheduler/state/requests.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type { JobRow, MetaRow, NameRow, RunRow } from '../../src/scheduler/state/rows.ts';
 import type { State } from '../../src/scheduler/state/state.ts';
-import type { JobView } from '../../src/scheduler/state/views.ts';
+import type { JobView, RunView } from '../../src/scheduler/state/views.ts';
+import { AfterChecks } from './after-checks.ts';
 import { checkNoted } from './audit-checks.ts';
 import { CounterChecks } from './counter-checks.ts';
 import { DelayChecks } from './delay-checks.ts';
+import { EventChecks } from './event-checks.ts';
 import { Ledger } from './ledger.ts';
 import { OrderChecks } from './order-checks.ts';
 import { PolicyChecks } from './policy-checks.ts';
 import { RunChecks } from './run-checks.ts';
 import type { SimNode } from './sim-node.ts';
+import { TermChecks } from './term-checks.ts';
 import { TriggerChecks } from './trigger-checks.ts';
 import { check } from './violation.ts';
 import { Voters } from './voters.ts';
@@ -89,6 +94,7 @@ export class Invariants {
   readonly lateFinishes = new Set<string>();
   readonly deletedJobs = new Set<string>();
   readonly voters = new Voters();
+  readonly events = new EventChecks();
   /** Null: this cluster goes on from no backup. */
   lost: Lost | null = null;
   readonly #counters = new CounterChecks();
@@ -97,6 +103,8 @@ export class Invariants {
   readonly #orders = new OrderChecks();
   readonly #runs: RunChecks;
   readonly #triggers = new TriggerChecks();
+  readonly #after: AfterChecks;
+  readonly #terms = new TermChecks();
   readonly #leaders = new Map<number, string>();
   readonly #assigned = new Map<string, { readonly node: string; readonly index: number }>();
   readonly #endedRuns = new Set<string>();
@@ -114,6 +122,7 @@ export class Invariants {
   constructor({ zones, nameOf }: { readonly zones: Zones; readonly nameOf: (id: string) => string }) {
     this.ledger = new Ledger(zones);
     this.#runs = new RunChecks(this.ledger);
+    this.#after = new AfterChecks(this.ledger);
     this.#policies = new PolicyChecks(zones);
     this.#nameOf = nameOf;
   }
@@ -180,6 +189,8 @@ export class Invariants {
     const command = entry.kind === 'command' ? decodeCommand(entry.data) : undefined;
     if (command !== undefined) this.#count(state, command, events);
     for (const event of events) this.#record(state, event);
+    this.#after.settle(state);
+    if (command !== undefined) this.#checkRequestedRuns(state, command, events);
     this.#orders.record(state, events, (row) => this.#policies.isHeld(state, row));
     if (command?.type === 'renew-zones')
       for (const { closing } of command.jobs) this.ledger.planAnew(state, closing.uid);
@@ -296,6 +307,29 @@ export class Invariants {
     this.#counters.applied(state, command, events, isNew);
   }
 
+  #checkRequestedRuns(state: State, command: Command, events: readonly StateEvent[]): void {
+    const answered = events.find((event) => event.type === 'answered');
+    if ((command.type !== 'run-job' && command.type !== 'run-jobs') || answered?.isStale !== false) return;
+    const asked = command.type === 'run-job' ? [command] : command.runs;
+    const { result } = answered;
+    for (const [place, outcome] of (result.type === 'runs' ? result.runs : [result]).entries()) {
+      if (outcome.type !== 'run') continue;
+      this.events.record(outcome.run, state.meta.loggedMs);
+      if (outcome.isRepeated !== true) this.#terms.record(state, outcome.run, asked[place]?.terms);
+      const event = command.type === 'run-jobs' ? command.events?.[place] : undefined;
+      if (event !== undefined) this.#recordBatchedEvent(state, event.requestId, outcome.run);
+    }
+  }
+
+  /** The event may be repeated later in an entry of its own, and must then get the same run. */
+  #recordBatchedEvent(state: State, requestId: string, run: RunView): void {
+    const scope = scopeOf({ intent: { type: 'run-job', name: run.job }, requestId });
+    const row = state.get<JobRow>(keys.job(partsOfRun(run.id)[0]));
+    if (row === undefined || this.#keptEffect(state, scope) !== undefined) return;
+    const { appliedIndex: index, loggedMs } = state.meta;
+    this.effects.set(scope, { index, loggedMs, result: { type: 'run', job: jobView(state, row), run }, count: 1 });
+  }
+
   /**
    * A refusal is not kept: a repeat may find what was missing. Nor is an answer for ever, by logged time: that may leap where a new
    * cluster first went by a clock that was days behind.
@@ -311,12 +345,14 @@ export class Invariants {
     const { appliedIndex: index } = state.meta;
     if (event.type === 'restored') {
       this.ledger.restored(state, this.lost?.uids ?? []);
+      this.#after.restored(state, this.lost?.uids ?? []);
       return this.#counters.restored(state, this.lost?.uids ?? []);
     }
     // What was open in the backup is ended without having been begun here.
     if (state.meta.restoring !== undefined && event.type !== 'answered') return;
     this.#policies.record(state, event);
     this.#triggers.record(state, event);
+    this.#after.record(state, event);
     this.#runs.record(state, event);
     this.#delays.record(state, event);
     switch (event.type) {

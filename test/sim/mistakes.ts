@@ -1,4 +1,5 @@
 import { DISASTER_MISTAKES } from './disaster-mistakes.ts';
+import { FIELD_MISTAKES } from './field-mistakes.ts';
 
 /** A small change of the compiled text; `find` must stand in its file exactly once. */
 export interface Place {
@@ -16,6 +17,8 @@ export interface Mistake extends Place {
   readonly also?: readonly Place[];
   /** Caught within so many seeds. */
   readonly seedsMax: number;
+  /** It needs the draws of `job-field-draws.ts`. Absent: its seeds run with `--basic-jobs`. */
+  readonly hasAllFields?: true;
 }
 
 /** Ids go on at the present time, which hides that they do not go on behind those of the lost cluster. */
@@ -389,8 +392,8 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'a child that is disabled leaves no trace of its triggers',
     file: 'scheduler/state/apply-ends.js',
-    find: 'if (child !== undefined)',
-    replace: 'if (child !== undefined && !child.job.disabled)',
+    find: 'if (child === undefined)',
+    replace: 'if (child === undefined || child.job.disabled)',
     seedsMax: 20,
   },
   {
@@ -432,6 +435,7 @@ export const MISTAKES: readonly Mistake[] = [
     seedsMax: 160,
   },
   ...DISASTER_MISTAKES,
+  ...FIELD_MISTAKES,
   {
     name: 'messages about what a restore ends are sent before its end, and again after it',
     file: 'scheduler/leader/courier.js',
