@@ -2,7 +2,7 @@
  * The state as a file, which is made while it is sent. A restore comes in steps that `carillon restore` sends: each may be sent again,
  * and says how far the restore is.
  */
-import { backupName } from '../backup/backup-name.ts';
+import { backupName } from '../backup/backup-store.ts';
 import { packBackup } from '../backup/pack-backup.ts';
 import { sha256Hex } from '../base/hash.ts';
 import { isJsonMap } from '../jobs/field-kinds.ts';

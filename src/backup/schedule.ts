@@ -8,8 +8,7 @@
 import { messageOf } from '../base/errors.ts';
 import type { Log, SeriesSets } from '../base/telemetry.ts';
 import type { Clock, Timer } from '../base/time.ts';
-import { backupName, readBackupName } from './backup-name.ts';
-import type { BackupStore } from './backup-store.ts';
+import { type BackupStore, backupName, readBackupName } from './backup-store.ts';
 
 export interface ScheduleOptions {
   readonly cluster: string;

@@ -1,8 +1,16 @@
+/** Opens a backup location, which may be local or in S3. */
 import { createReadStream } from 'node:fs';
 import { CodedError } from '../base/errors.ts';
-import { isS3, readS3File } from './system-s3-store.ts';
+import type { BackupStore } from './backup-store.ts';
+import { openFolderStore } from './system-folder-store.ts';
+import { isS3, openS3Store, readS3File } from './system-s3-store.ts';
 
 const CHUNK_BYTES = 256 * 1024;
+
+/** `location` is a directory or `s3://bucket/prefix`. */
+export function openStore(place: string): BackupStore {
+  return isS3(place) ? openS3Store(place, process.env) : openFolderStore(place);
+}
 
 /** `path` is a file, `s3://bucket/key`, or `-` for standard input. */
 export async function* readBytes(path: string): AsyncGenerator<Uint8Array> {

@@ -63,7 +63,7 @@ function standingOf(state: RaftState): Standing {
     role,
     term,
     leader,
-    isReady: role === 'leader' && log.handedOn >= termStart,
+    isReady: role === 'leader' && log.delivered >= termStart,
     ...(isWounded ? { isWounded } : {}),
     ...(isDiskHanging ? { isDiskHanging } : {}),
     ...(leader === null && silentVoters.length > 0 ? { silentVoters } : {}),

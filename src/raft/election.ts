@@ -48,7 +48,7 @@ export function handleVoteRequest(state: RaftState, message: VoteRequest): void 
     state.vote === message.from ||
     (state.vote === null && state.leader === null) ||
     (message.isPreVote && message.term > state.term);
-  const isRolledBack = message.last.index < (state.heardLogs.get(message.from) ?? 0);
+  const isRolledBack = message.last.index < (state.peerIndexes.get(message.from) ?? 0);
   if (isRolledBack) state.send(probeTo(state, message.from));
   // A server that has lost entries cannot tell whether the candidate's log is up to date (decision 0016).
   const isGranted = canVote && !state.isWounded && !isRolledBack && state.log.isUpToDate(message.last);
@@ -100,7 +100,7 @@ function campaign(state: RaftState, kind: 'pre-vote' | 'vote' | 'transfer'): voi
   for (const to of state.voters) {
     if (to === from) continue;
     // Probe first, so that a server whose log was rolled back finds out before it votes.
-    if (state.heardLogs.has(to)) state.send(probeTo(state, to));
+    if (state.peerIndexes.has(to)) state.send(probeTo(state, to));
     const request = { type: 'vote-request', from, to, term, isPreVote, last: log.last } as const;
     state.send(kind === 'transfer' ? { ...request, isTransfer: true } : request);
   }
@@ -134,7 +134,7 @@ export function silentLeader(state: RaftState): string | null {
 export function suspectLeader(state: RaftState, node: string): void {
   if (state.role !== 'follower' || state.leader !== node || state.isLeaderGone) return;
   state.isLeaderGone = true;
-  state.hurriedElections = 1;
+  state.fastElections = 1;
   state.electionTimeout = Math.max(state.electionElapsed, SILENT_TICKS) + randomInteger(state.random, 0, 1);
   if (state.electionElapsed >= state.electionTimeout) electionTimedOut(state);
 }

@@ -11,7 +11,7 @@ export function handleAppend(state: RaftState, message: Append): void {
   const { previous, entries } = message;
   if (previous.index < log.committed) {
     // A stale append. Committed entries match every later leader's log, so acknowledging them is safe.
-    if (!message.isNews) accept(state, message.from, log.committed);
+    if (!message.isCommitOnly) accept(state, message.from, log.committed);
     return;
   }
   if (!log.matches(previous)) {
@@ -31,7 +31,7 @@ export function handleAppend(state: RaftState, message: Append): void {
   );
   const lastMatching = log.accept(previous, entries);
   log.commitTo(Math.min(message.commit, lastMatching));
-  if (!message.isNews) accept(state, message.from, lastMatching);
+  if (!message.isCommitOnly) accept(state, message.from, lastMatching);
 }
 
 export function handleHeartbeat(state: RaftState, message: Heartbeat): void {
@@ -42,7 +42,7 @@ export function handleHeartbeat(state: RaftState, message: Heartbeat): void {
   if (state.isDiskHanging) return;
   const { id: from, term } = state;
   const { from: to, position } = message;
-  state.send(state.markWound({ type: 'heartbeat-answer', from, to, term, position }));
+  state.send(state.flagIfRecovering({ type: 'heartbeat-answer', from, to, term, position }));
 }
 
 /**
@@ -50,11 +50,11 @@ export function handleHeartbeat(state: RaftState, message: Heartbeat): void {
  * resets it there: a conflicting tail would cause an endless loop of snapshots.
  */
 export function restore(state: RaftState, point: LogPoint, configuration: PlacedConfiguration): void {
-  assert(point.index > state.log.handedOn, `raft: snapshot ${point.index} is older than what was handed on`);
+  assert(point.index > state.log.delivered, `raft: snapshot ${point.index} is older than what was handed on`);
   const { log } = state;
   if (log.matches(point)) {
     log.commitTo(point.index);
-    log.handedOn = point.index;
+    log.delivered = point.index;
     log.appliedTo(point.index);
   } else {
     assert(state.role !== 'leader' && point.index > log.committed, 'raft: a snapshot contradicts what is committed');
@@ -82,5 +82,5 @@ export function reject(state: RaftState, to: string, index: number, hint: EntryI
 
 function answer(state: RaftState, to: string, index: number, isRejected: boolean, hint: EntryId): void {
   const { id: from, term } = state;
-  state.sendAfterAppend(state.markWound({ type: 'append-answer', from, to, term, index, isRejected, hint }));
+  state.sendAfterAppend(state.flagIfRecovering({ type: 'append-answer', from, to, term, index, isRejected, hint }));
 }

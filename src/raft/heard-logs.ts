@@ -11,37 +11,27 @@
 import { setLast } from '../base/set-last.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import type { RaftState } from './state.ts';
-import type { Probe } from './types.ts';
-
-/** The highest index known to be durable and committed on each peer, by node ID. */
-export type HeardLogs = ReadonlyMap<string, number>;
-
-/** Evidence of a rollback: peer `from` saw this server's log reach `heard`, but it now ends at `last`. */
-export interface Rollback {
-  readonly from: string;
-  readonly heard: number;
-  readonly last: number;
-}
+import type { HeardLogs, Probe } from './types.ts';
 
 export function probeTo(state: RaftState, to: string): Probe {
-  const { id: from, term, log, isWounded, heardLogs, isCalm } = state;
+  const { id: from, term, log, isWounded, peerIndexes, isIdle } = state;
   // A recovering server already knows that its log is short, so it reports no index.
-  const held = isWounded ? 0 : log.handOnEnd - 1;
-  const probe = { type: 'probe', from, to, term, held, heard: heardLogs.get(to) ?? 0 } as const;
-  return isCalm ? { ...probe, isCalm } : probe;
+  const held = isWounded ? 0 : log.deliverableEnd - 1;
+  const probe = { type: 'probe', from, to, term, held, heard: peerIndexes.get(to) ?? 0 } as const;
+  return isIdle ? { ...probe, isIdle } : probe;
 }
 
 /** Ignores the probe's term: a server that was partitioned may have a later one, which must not depose the leader. */
 export function hearProbe(state: RaftState, { from, held, heard }: Probe): void {
   hearOwnReach(state, from, heard);
-  if (held > 0 && held < (state.heardLogs.get(from) ?? 0)) state.send(probeTo(state, from));
+  if (held > 0 && held < (state.peerIndexes.get(from) ?? 0)) state.send(probeTo(state, from));
   else noteReach(state, from, held);
 }
 
 export function noteReach(state: RaftState, peer: string, index: number): void {
-  if (index <= (state.heardLogs.get(peer) ?? 0)) return;
-  setLast(state.heardLogs, peer, index, SERVERS_MAX);
-  state.hasHeardMore = true;
+  if (index <= (state.peerIndexes.get(peer) ?? 0)) return;
+  setLast(state.peerIndexes, peer, index, SERVERS_MAX);
+  state.hasNewPeerIndexes = true;
 }
 
 /** Durable, committed entries are never truncated, so an intact log reaches at least `heard`. */
@@ -57,10 +47,10 @@ export function hearOwnReach(state: RaftState, from: string, heard: number): voi
 
 /** Returns the indexes to persist with the next write, or null if they are unchanged or were persisted recently. */
 export function takeHeardLogs(state: RaftState): HeardLogs | null {
-  if (!state.hasHeardMore || state.ticksSinceNote < NOTE_TICKS) return null;
-  state.hasHeardMore = false;
-  state.ticksSinceNote = 0;
-  return new Map(state.heardLogs);
+  if (!state.hasNewPeerIndexes || state.ticksSincePeerIndexWrite < NOTE_TICKS) return null;
+  state.hasNewPeerIndexes = false;
+  state.ticksSincePeerIndexWrite = 0;
+  return new Map(state.peerIndexes);
 }
 
 /** `u8 version │ u16 count │ (u16 length │ nodeId │ u48 index)… │ u32 CRC32` */

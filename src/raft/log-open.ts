@@ -55,6 +55,32 @@ export async function bootstrapLog(
   ]);
 }
 
+/** Replaces another cluster's log with an empty one that starts at the given state and has one voter. */
+export async function beginLogAnew(
+  journal: Journal,
+  ballot: BallotFile,
+  clusterUuid: string,
+  { index, term }: SnapshotMeta,
+  voter: string,
+): Promise<void> {
+  const cluster = clusterHash(clusterUuid);
+  const placed = { configuration: { voters: [voter], outgoing: [], learners: [] }, index };
+  const point = { index, term, chain: cluster };
+  const head = { ...EMPTY_HEAD, term, commit: index, base: point, durable: point, configuration: placed };
+  const batch: Write[] = journal.keys('').map((key) => ({ type: 'delete', key }));
+  const ballotNow = encodeBallot(cluster, { term, vote: null, configurations: [placed] });
+  await durable((done) => ballot.replace(ballotNow, done));
+  await durable((done) =>
+    journal.write(
+      [
+        ...batch.filter(({ key }) => key !== HEAD_KEY),
+        { type: 'put', key: HEAD_KEY, value: encodeHead(cluster, head) },
+      ],
+      done,
+    ),
+  );
+}
+
 /** Entry 1 lists the voters. It is byte-identical on every member, whatever the order of `voters`. */
 function bootstrapEntry(voters: readonly string[]): LogEntry {
   return chainEntry(0, 1, 1, 'configuration', encodeConfiguration({ voters, outgoing: [], learners: [] }));
@@ -83,7 +109,7 @@ export async function openLogStore(options: LogStoreOptions): Promise<LogStore> 
   const verdict = judge(reader, { state, note, lostEnd, configurations: ballot?.configurations ?? null });
   const content = contentAfter(reader, verdict, ballot, state);
   const gone = verdict.reset === null ? [] : reader.records.map(({ first }) => recordKey(first));
-  const deletes = [...gone, ...reader.unproven].map((key): Write => ({ type: 'delete', key }));
+  const deletes = [...gone, ...reader.unverified].map((key): Write => ({ type: 'delete', key }));
   const isChanged = content.head !== head || deletes.length > 0 || journal.damage.length > 0;
   if (isChanged || isFresh) {
     const value = encodeHead(encoder.cluster, content.head);

@@ -20,7 +20,7 @@ export class LogReader {
   readonly entries: StableEntries;
   configurations: readonly PlacedConfiguration[];
   /** Keys of the records that are not part of the verified log. */
-  readonly unproven: string[] = [];
+  readonly unverified: string[] = [];
   /** The first problem found below the durable point, or null. */
   fault: string | null;
   /** The chain hash at the state's applied index, if any intact record contains that entry. */
@@ -51,7 +51,7 @@ export class LogReader {
         return;
       }
     }
-    this.unproven.push(key);
+    this.unverified.push(key);
   }
 
   /** Call after the last record. */

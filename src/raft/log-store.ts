@@ -3,7 +3,7 @@
  *
  *   head                       term, vote, commit, base, durable point, configuration at the base, lost entries
  *   entries/0000000000000042   a block of entries from 42 on; a later block may overwrite its tail
- *   installing                 see `noteInstall`
+ *   installing                 see `writeInstallMarker`
  *
  * Every entry's term and chain hash stay in memory, and the newest entries are cached. The term, vote and
  * configurations are also in the ballot file. A log that has lost acknowledged entries opens in recovery (`isWounded`).
@@ -14,12 +14,12 @@ import type { Journal } from '../store/journal.ts';
 import type { Write } from '../store/storage.ts';
 import { type BallotFile, encodeBallot } from './ballot.ts';
 import { fromBase, type PlacedConfiguration, withEntries } from './configuration.ts';
-import { encodeHeardLogs, HEARD_LOGS_KEY, type HeardLogs, readHeardLogs } from './heard-logs.ts';
+import { encodeHeardLogs, HEARD_LOGS_KEY, readHeardLogs } from './heard-logs.ts';
 import { limitBytes } from './log.ts';
 import { encodeHead, encodeNote, HEAD_KEY, type LogHead, NOTE_KEY } from './log-head.ts';
 import { type BlockEncoder, decodeBlock } from './log-record.ts';
 import { type LogRecordPlace, LogRecords, recordKey, type StableEntries } from './stable-entries.ts';
-import type { AppendWork, HardState, LogEntry, LogPoint, LogReset, StableLog } from './types.ts';
+import type { AppendWork, HardState, HeardLogs, LogEntry, LogPoint, LogReset, StableLog } from './types.ts';
 
 /** The log's content after opening and any repair. */
 export interface LogContent {
@@ -85,7 +85,7 @@ export class LogStore implements StableLog {
   }
 
   /** The persisted peer indexes, for rollback detection. */
-  get heardLogs(): HeardLogs {
+  get peerIndexes(): HeardLogs {
     return readHeardLogs(this.#journal.get(HEARD_LOGS_KEY));
   }
 
@@ -122,11 +122,15 @@ export class LogStore implements StableLog {
    * Writes one atomic, synced batch, and the ballot file if the term, vote or a configuration changed. Calls `done`
    * once everything is durable and visible in this log.
    */
-  append({ reset, entries, chainBefore, hardState, heardLogs }: AppendWork, done: (error: Error | null) => void): void {
+  append(
+    { reset, entries, chainBefore, hardState, peerIndexes }: AppendWork,
+    done: (error: Error | null) => void,
+  ): void {
     const { term, vote } = this.#head;
     const configurationsBefore = this.#nextConfigurations;
     const batch: Write[] = reset === null ? [] : this.#startAnew(reset);
-    if (heardLogs !== undefined) batch.push({ type: 'put', key: HEARD_LOGS_KEY, value: encodeHeardLogs(heardLogs) });
+    if (peerIndexes !== undefined)
+      batch.push({ type: 'put', key: HEARD_LOGS_KEY, value: encodeHeardLogs(peerIndexes) });
     const last = entries[entries.length - 1];
     if (last !== undefined) {
       const first = (entries[0] as LogEntry).index;
@@ -200,7 +204,7 @@ export class LogStore implements StableLog {
    * Writes the install marker, which must be durable before a snapshot replaces the state. After a restart it explains
    * why the state is ahead of the log, and supplies the chain hash and configuration.
    */
-  noteInstall(point: LogPoint, configuration: PlacedConfiguration, done: (error: Error | null) => void): void {
+  writeInstallMarker(point: LogPoint, configuration: PlacedConfiguration, done: (error: Error | null) => void): void {
     this.#write([{ type: 'put', key: NOTE_KEY, value: encodeNote({ point, configuration }) }], done, () => {});
   }
 

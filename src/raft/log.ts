@@ -5,7 +5,7 @@ import { type EntryId, entryBytes, type LogEntry, type LogPoint, type StableLog 
 /**
  * The core's view of the whole log: the durable part (`StableLog`) and the tail that is not yet durable.
  *
- *   base < first … handedOn … committed … last      applied <= handedOn <= committed <= last
+ *   base < first … delivered … committed … last      applied <= delivered <= committed <= last
  */
 export class RaftLog {
   readonly stable: StableLog;
@@ -13,7 +13,7 @@ export class RaftLog {
   readonly configurations: Configurations;
   committed: number;
   /** The last index delivered to the state machine. */
-  handedOn: number;
+  delivered: number;
   applied: number;
 
   constructor(stable: StableLog, committed: number, applied: number) {
@@ -23,7 +23,7 @@ export class RaftLog {
     this.unstable = new Unstable(stable.lastIndex + 1);
     this.configurations = new Configurations(stable.configurations);
     this.committed = committed;
-    this.handedOn = applied;
+    this.delivered = applied;
     this.applied = applied;
   }
 
@@ -127,7 +127,7 @@ export class RaftLog {
   }
 
   /** Exclusive end of the entries that may be applied: those both committed and locally durable. */
-  get handOnEnd(): number {
+  get deliverableEnd(): number {
     return Math.min(this.committed, this.stableIndex) + 1;
   }
 
@@ -140,7 +140,7 @@ export class RaftLog {
 
   appliedTo(index: number): void {
     if (index <= this.applied) return;
-    assert(index <= this.handedOn, `log: applied ${index}, but only ${this.handedOn} was handed on`);
+    assert(index <= this.delivered, `log: applied ${index}, but only ${this.delivered} was handed on`);
     this.applied = index;
   }
 
@@ -150,7 +150,7 @@ export class RaftLog {
     this.unstable.restore(point);
     this.configurations.restart(configuration);
     this.committed = point.index;
-    this.handedOn = point.index;
+    this.delivered = point.index;
     this.applied = point.index;
   }
 }

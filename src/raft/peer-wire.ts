@@ -31,15 +31,15 @@ export class PeerWire {
 
   attend(isAttended: boolean): void {
     this.#isAttended = isAttended;
-    this.noteClient();
+    this.recordClientActivity();
   }
 
   /** Records client activity. If this server had reported itself idle, notifies the leader immediately. */
-  noteClient(): void {
+  recordClientActivity(): void {
     this.#ticksAlone = 0;
     const { state } = this.#shell.raft;
-    if (!state.isCalm) return;
-    state.isCalm = false;
+    if (!state.isIdle) return;
+    state.isIdle = false;
     if (state.role === 'follower' && state.leader !== null) this.send(this.#shell.raft.probe(state.leader));
   }
 
@@ -64,7 +64,7 @@ export class PeerWire {
     this.#greetings += 1;
     this.#untilGreeting = this.#greetings <= FIRST_GREETINGS ? GREETING_TICKS : CALM_GREETING_TICKS;
     const { raft } = this.#shell;
-    raft.state.isCalm = this.#ticksAlone >= CALM_TICKS;
+    raft.state.isIdle = this.#ticksAlone >= CALM_TICKS;
     for (const to of raft.state.log.configurations.members) if (to !== raft.state.id) this.send(raft.probe(to));
   }
 }

@@ -30,7 +30,7 @@ export class Progress {
   /** It has lost its state and requested a snapshot. It cannot take over as leader until it has one. */
   needsState = false;
   /** It has no waiting clients, so it can learn of commits with the next append or heartbeat. */
-  isCalm = false;
+  isIdle = false;
   /** Ticks for which a removed server is still replicated to, so that it learns of its removal. Null for a member. */
   ticksToLeave: number | null = null;
   /** No appends are sent until the follower responds to a heartbeat or an append. */

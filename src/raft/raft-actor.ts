@@ -10,7 +10,6 @@ import { CodedError, unreachable } from '../base/errors.ts';
 import { Announcements, statusOf } from './announcements.ts';
 import { PendingReads, Proposing, TransferAsks } from './asks.ts';
 import { Compaction } from './compaction.ts';
-import type { Rollback } from './heard-logs.ts';
 import { LeaderHint } from './leader-hint.ts';
 import { PeerWire } from './peer-wire.ts';
 import { Inflights } from './progress.ts';
@@ -18,7 +17,15 @@ import type { ConfigurationChange, RaftAnswer } from './raft-protocol.ts';
 import { type RaftActorOptions, type RaftMessage, Shell } from './shell.ts';
 import { Snapshots } from './snapshots.ts';
 import { TickTimer } from './tick-timer.ts';
-import { type AppendWork, entryBytes, type LogEntry, type LogReset, type Message, type ReadWork } from './types.ts';
+import {
+  type AppendWork,
+  entryBytes,
+  type LogEntry,
+  type LogReset,
+  type Message,
+  type ReadWork,
+  type Rollback,
+} from './types.ts';
 
 export function createRaftActor(
   options: RaftActorOptions,
@@ -88,7 +95,7 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
       case 'configure':
         return this.#configure(message.change, reply);
       case 'read':
-        this.#wire.noteClient();
+        this.#wire.recordClientActivity();
         this.#reads.add(reply, message.isPatient);
         this.scheduleFlush();
         return;
@@ -154,7 +161,7 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
     this.#unapplied.freeUpTo(index);
     const { role, log } = this.raft.state;
     // There may be more entries to apply, or followers to notify of the commit.
-    if (role === 'leader' || log.handedOn < log.handOnEnd - 1) this.scheduleFlush();
+    if (role === 'leader' || log.delivered < log.deliverableEnd - 1) this.scheduleFlush();
   }
 
   #tick(): void {
@@ -193,7 +200,7 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
       const ready = this.raft.ready({
         append: this.#writingTicks === null,
         committedBytes: UNAPPLIED_BYTES_MAX - this.#unapplied.bytes,
-        committedEntries: UNAPPLIED_ENTRIES_MAX - (log.handedOn - log.applied),
+        committedEntries: UNAPPLIED_ENTRIES_MAX - (log.delivered - log.applied),
       });
       for (const message of ready.messages) this.#wire.send(message);
       for (const work of ready.reads) this.#read(work);

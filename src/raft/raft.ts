@@ -76,7 +76,7 @@ export class Raft {
   tick(): void {
     const { state } = this;
     state.electionElapsed += 1;
-    state.ticksSinceNote += 1;
+    state.ticksSincePeerIndexWrite += 1;
     const isStalled = state.isWriting || state.log.stableIndex < state.log.lastIndex;
     state.stalledTicks = isStalled ? state.stalledTicks + 1 : 0;
     if (state.role === 'leader') tickLeader(state);
@@ -148,7 +148,7 @@ export class Raft {
   entriesRead(work: ReadWork, entries: readonly LogEntry[]): void {
     const { state } = this;
     if (work.target === null) {
-      state.isReadingToHandOn = false;
+      state.isReadingToDeliver = false;
       state.readEntries = entries;
     } else if (work.term === state.term && state.role === 'leader') {
       handleEntriesRead(state, work.target, entries);
@@ -251,7 +251,7 @@ export class Raft {
   }
 
   /** Answers an unneeded snapshot by acknowledging this server's commit index to the leader. */
-  answerUselessSnapshot(): void {
+  answerUnneededSnapshot(): void {
     const { leader, log, role } = this.state;
     if (role === 'follower' && leader !== null) accept(this.state, leader, log.committed);
   }

@@ -54,15 +54,15 @@ export function tellCommit(state: RaftState, index: number): void {
   const { id, log } = state;
   for (const [peer, progress] of state.progress) {
     const isListening = progress.state === 'replicate' && !progress.isBlocked && progress.next - 1 >= log.base.index;
-    const isWaiting = peer !== id && !progress.isCalm;
+    const isWaiting = peer !== id && !progress.isIdle;
     if (isWaiting && isListening && progress.canRaiseCommit(index)) sendNews(state, peer, progress);
   }
 }
 
 /** Records whether a follower is idle. Once it has clients again, the next `ready` sends it the commit index. */
-export function noteCalm(state: RaftState, { from, isCalm }: Probe): void {
+export function noteCalm(state: RaftState, { from, isIdle }: Probe): void {
   const progress = state.progress.get(from);
-  if (progress !== undefined) progress.isCalm = isCalm === true;
+  if (progress !== undefined) progress.isIdle = isIdle === true;
 }
 
 /**
@@ -91,7 +91,7 @@ function sendNews(state: RaftState, to: string, progress: Progress): void {
   const { id: from, term, log } = state;
   const { committed: commit } = log;
   const previous = log.point(progress.next - 1);
-  state.send({ type: 'append', from, to, term, previous, entries: [], commit, isNews: true });
+  state.send({ type: 'append', from, to, term, previous, entries: [], commit, isCommitOnly: true });
   progress.sentCommit = commit;
 }
 
@@ -128,8 +128,8 @@ export function handleAppendAnswer(state: RaftState, message: AppendAnswer): voi
     return;
   }
   assert(message.index <= state.log.lastIndex, `raft: ${peer} acknowledged ${message.index}, which does not exist`);
-  const isNews = progress.advance(message.index);
-  if (!isNews && !(progress.match === message.index && progress.state === 'probe')) return;
+  const hasAdvanced = progress.advance(message.index);
+  if (!hasAdvanced && !(progress.match === message.index && progress.state === 'probe')) return;
 
   if (progress.state === 'replicate') progress.inflights.freeUpTo(message.index);
   else if (progress.state === 'probe') progress.becomeReplicate();

@@ -56,7 +56,7 @@ export class Shell {
       random: context.random,
       limits: this.limits,
       isWounded: logStore.isWounded,
-      heardLogs: logStore.heardLogs,
+      peerIndexes: logStore.peerIndexes,
     });
   }
 

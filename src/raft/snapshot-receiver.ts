@@ -55,7 +55,7 @@ export class SnapshotReceiver {
     this.close();
     const { raft, options } = this.#shell;
     if (!raft.wants(chunk.point)) {
-      raft.answerUselessSnapshot();
+      raft.answerUnneededSnapshot();
       this.#answer(from, chunk, chunk.offset, 'done');
       return;
     }
@@ -115,7 +115,7 @@ export class SnapshotReceiver {
     transfer.isFinishing = true;
     if (!raft.beginInstall(reset.point)) {
       this.close();
-      raft.answerUselessSnapshot();
+      raft.answerUnneededSnapshot();
       this.#answer(from, chunk, transfer.offset, 'done');
       return;
     }
@@ -130,7 +130,7 @@ export class SnapshotReceiver {
       ),
     );
     // The install marker must be durable first: after a restart it explains why the state is ahead of the log.
-    options.logStore.noteInstall(reset.point, reset.configuration, noted);
+    options.logStore.writeInstallMarker(reset.point, reset.configuration, noted);
   }
 
   #fail(transfer: Transfer, error: Error | null): void {

@@ -1,24 +1,23 @@
 import { strict as assert } from 'node:assert';
 import { type Random, randomInteger } from '../base/random.ts';
 import type { Electorate } from './configuration.ts';
-import type { HeardLogs, Rollback } from './heard-logs.ts';
 import { RaftLog } from './log.ts';
 import { Progress } from './progress.ts';
-import { ReadQueue } from './reads.ts';
-import type { Transfer } from './transfer.ts';
+import { ReadQueue } from './read-queue.ts';
 import type {
   AppendAnswer,
   CoreRole,
   HardState,
+  HeardLogs,
   HeartbeatAnswer,
   LogEntry,
   Message,
   ReadRequest,
   ReadResult,
   ReadWork,
+  Rollback,
   StableLog,
 } from './types.ts';
-import type { Wound } from './wounds.ts';
 
 /** Limits in ticks, bytes or messages. The actor defines the length of a tick. */
 export interface RaftLimits {
@@ -58,9 +57,26 @@ export interface RaftOptions {
   /** The log has lost acknowledged entries, so this server does not vote until `healed`. */
   readonly isWounded?: boolean;
   /** The persisted peer indexes, for rollback detection. Default: none. */
-  readonly heardLogs?: HeardLogs;
+  readonly peerIndexes?: HeardLogs;
   /** Random by default, so that a response to an earlier incarnation cannot match a new read. */
   readonly firstReadId?: number;
+}
+
+interface Transfer {
+  /** Null means the first eligible follower that responds. */
+  readonly target: string | null;
+  /** The caller chose this target, so no other may be used. */
+  readonly isNamed: boolean;
+  readonly elapsed: number;
+}
+
+interface Wound {
+  /** The ID of the read request sent to the leader. */
+  readonly readId: number;
+  /** The index that the log must reach, or null until the leader responds. */
+  readonly index: number | null;
+  /** The log has reached that index, but the recovery is not yet persisted. */
+  readonly isHealed: boolean;
 }
 
 /** The mutable state of a Raft server, shared by the core's modules, and its role transitions. */
@@ -85,7 +101,7 @@ export class RaftState {
   /** Follower: the transport has hinted that the leader is unreachable, and it has not been heard since. */
   isLeaderGone = false;
   /** Counts the fast election retries after such a hint. 0 in normal operation. */
-  hurriedElections = 0;
+  fastElections = 0;
 
   /** Leader only: the index of its term's first entry. */
   termStart = 0;
@@ -114,12 +130,12 @@ export class RaftState {
   /** The progress of that recovery. */
   wound: Wound | null = null;
   nextReadId: number;
-  readonly heardLogs: Map<string, number>;
-  /** Whether `heardLogs` has changed since it was last persisted. */
-  hasHeardMore = false;
+  readonly peerIndexes: Map<string, number>;
+  /** Whether `peerIndexes` has changed since it was last persisted. */
+  hasNewPeerIndexes = false;
   /** This server is idle: it has had no waiting clients for a while. */
-  isCalm = false;
-  ticksSinceNote = 0;
+  isIdle = false;
+  ticksSincePeerIndexWrite = 0;
 
   /** Messages that may be sent immediately. */
   messages: Message[] = [];
@@ -131,10 +147,10 @@ export class RaftState {
   hasHealed = false;
   rollback: Rollback | null = null;
   /** The term, vote and commit index of the last issued write. */
-  handedOut: HardState;
+  issuedHardState: HardState;
   /** Committed entries read from disk, to be delivered next. */
   readEntries: readonly LogEntry[] = [];
-  isReadingToHandOn = false;
+  isReadingToDeliver = false;
   /** A snapshot is being installed, so no entries are delivered. */
   isInstalling = false;
   /**
@@ -152,9 +168,9 @@ export class RaftState {
     this.random = options.random;
     this.term = options.hardState.term;
     this.vote = options.hardState.vote;
-    this.handedOut = options.hardState;
+    this.issuedHardState = options.hardState;
     this.isWounded = options.isWounded ?? false;
-    this.heardLogs = new Map(options.heardLogs);
+    this.peerIndexes = new Map(options.peerIndexes);
     this.needsState = options.appliedIndex < base.index;
     this.nextReadId = options.firstReadId ?? randomInteger(options.random, 1, READ_IDS);
     this.#drawElectionTimeout();
@@ -179,7 +195,7 @@ export class RaftState {
   }
 
   becomeFollower(term: number, leader: string | null): void {
-    if (leader !== null) this.hurriedElections = 0;
+    if (leader !== null) this.fastElections = 0;
     this.#reset(term);
     this.role = 'follower';
     this.leader = leader;
@@ -190,8 +206,8 @@ export class RaftState {
     this.leader = leader;
     this.electionElapsed = 0;
     this.isLeaderGone = false;
-    if (this.hurriedElections === 0) return;
-    this.hurriedElections = 0;
+    if (this.fastElections === 0) return;
+    this.fastElections = 0;
     this.#drawElectionTimeout();
   }
 
@@ -201,7 +217,7 @@ export class RaftState {
     this.votes.clear();
     this.role = 'pre-candidate';
     this.leader = null;
-    if (this.hurriedElections > 0) this.#hurryOn();
+    if (this.fastElections > 0) this.#hurryOn();
   }
 
   becomeCandidate(): void {
@@ -213,7 +229,7 @@ export class RaftState {
 
   becomeLeader(): void {
     assert(this.role === 'candidate');
-    this.hurriedElections = 0;
+    this.fastElections = 0;
     this.#reset(this.term);
     this.role = 'leader';
     this.leader = this.id;
@@ -269,7 +285,7 @@ export class RaftState {
   }
 
   /** Flags the message if this server is recovering, so that the leader does not count it. */
-  markWound<Answer extends AppendAnswer | HeartbeatAnswer | ReadRequest>(answer: Answer): Answer {
+  flagIfRecovering<Answer extends AppendAnswer | HeartbeatAnswer | ReadRequest>(answer: Answer): Answer {
     return this.isWounded ? { ...answer, isWounded: true } : answer;
   }
 
@@ -299,13 +315,13 @@ export class RaftState {
 
   /** Counts a fast retry, and returns to the normal timeout after a few failures. */
   #hurryOn(): void {
-    this.hurriedElections = this.hurriedElections < HURRIED_ELECTIONS_MAX ? this.hurriedElections + 1 : 0;
+    this.fastElections = this.fastElections < HURRIED_ELECTIONS_MAX ? this.fastElections + 1 : 0;
     this.#drawElectionTimeout();
   }
 
   #drawElectionTimeout(): void {
     const { electionTicks } = this.limits;
-    const hurried = this.hurriedElections;
+    const hurried = this.fastElections;
     // At least two ticks, since the first may come immediately. The range widens with each retry to break split votes.
     if (hurried > 0) this.electionTimeout = randomInteger(this.random, 2, 2 + hurried);
     else this.electionTimeout = randomInteger(this.random, electionTicks, 2 * electionTicks - 1);

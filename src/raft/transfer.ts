@@ -6,14 +6,6 @@
 import { sendAppend } from './replication.ts';
 import type { RaftState } from './state.ts';
 
-export interface Transfer {
-  /** Null means the first eligible follower that responds. */
-  readonly target: string | null;
-  /** The caller chose this target, so no other may be used. */
-  readonly isNamed: boolean;
-  readonly elapsed: number;
-}
-
 /** Starts a transfer to `target` or the most up-to-date follower. Returns false if no transfer is possible. */
 export function beginTransfer(state: RaftState, target: string | null): boolean {
   const isPossible = state.role === 'leader' && !state.isAlone;

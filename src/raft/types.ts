@@ -1,6 +1,5 @@
 /** The core's data types: log entries, messages between peers, and the work it hands to the raft actor. */
 import type { PlacedConfiguration } from './configuration.ts';
-import type { HeardLogs, Rollback } from './heard-logs.ts';
 import type { Entry } from './raft-protocol.ts';
 
 export interface EntryId {
@@ -34,6 +33,16 @@ export interface HardState {
   readonly commit: number;
 }
 
+/** The highest index known to be durable and committed on each peer, by node ID. */
+export type HeardLogs = ReadonlyMap<string, number>;
+
+/** Evidence of a rollback: peer `from` saw this server's log reach `heard`, but it now ends at `last`. */
+export interface Rollback {
+  readonly from: string;
+  readonly heard: number;
+  readonly last: number;
+}
+
 export type CoreRole = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 
 interface Addressed {
@@ -49,7 +58,7 @@ export interface Append extends Addressed {
   readonly entries: readonly LogEntry[];
   readonly commit: number;
   /** The message only carries `commit`. The follower responds only to reject it. */
-  readonly isNews?: true;
+  readonly isCommitOnly?: true;
 }
 
 export interface AppendAnswer extends Addressed {
@@ -123,7 +132,7 @@ export interface Probe extends Addressed {
   /** The highest such index that the sender has seen on the receiver; 0 if none. */
   readonly heard: number;
   /** The sender is idle: it has had no waiting clients for a while. */
-  readonly isCalm?: true;
+  readonly isIdle?: true;
 }
 
 export type Message =
@@ -161,7 +170,7 @@ export interface AppendWork {
   readonly answers: readonly Message[];
   readonly receipt: Receipt;
   /** Peer indexes to persist, if any. */
-  readonly heardLogs?: HeardLogs;
+  readonly peerIndexes?: HeardLogs;
 }
 
 /** Entries to read from disk and pass to `entriesRead`. `target` is a follower, or null for the state machine. */

@@ -47,9 +47,9 @@ export function encodeMessage(message: Message, blocks: BlockEncoder): Buffer {
   const { term } = message;
   switch (message.type) {
     case 'append': {
-      const { previous, entries, commit, isNews } = message;
+      const { previous, entries, commit, isCommitOnly } = message;
       const block = entries.length === 0 ? NOTHING : blocks.encode(previous.chain, entries);
-      const writer = start(isNews ? TYPE.commitNews : TYPE.append, term, APPEND_BYTES + block.length);
+      const writer = start(isCommitOnly ? TYPE.commitOnly : TYPE.append, term, APPEND_BYTES + block.length);
       return putPoint(writer, previous).u48(commit).put(block).end();
     }
     case 'append-answer': {
@@ -91,9 +91,9 @@ export function encodeMessage(message: Message, blocks: BlockEncoder): Buffer {
       return start(TYPE.timeoutNow, term).end();
     case 'probe': {
       // Encoded as an append response for term 0, which older builds ignore.
-      const { held, heard, isCalm } = message;
+      const { held, heard, isIdle } = message;
       return start(TYPE.appendAnswer, NO_TERM)
-        .u8(isCalm ? CALM : 0)
+        .u8(isIdle ? CALM : 0)
         .u48(held)
         .u48(heard)
         .u48(term)
@@ -120,9 +120,9 @@ function read(reader: ByteReader, from: string, to: string, blocks: BlockEncoder
       if (block?.entries[0]?.index !== previous.index + 1 || block.chainBefore !== previous.chain) return undefined;
       return { type: 'append', from, to, term, previous, entries: block.entries, commit };
     }
-    case TYPE.commitNews: {
+    case TYPE.commitOnly: {
       const previous = takePoint(reader);
-      return { type: 'append', from, to, term, previous, entries: [], commit: reader.u48(), isNews: true };
+      return { type: 'append', from, to, term, previous, entries: [], commit: reader.u48(), isCommitOnly: true };
     }
     case TYPE.appendAnswer: {
       const [flags, index] = [reader.u8(), reader.u48()];
@@ -130,7 +130,7 @@ function read(reader: ByteReader, from: string, to: string, blocks: BlockEncoder
       const hint = { index: reader.u48(), term: reader.u48() };
       if (term === NO_TERM) {
         const probe = { type: 'probe', from, to, term: hint.term, held: index, heard: hint.index } as const;
-        return (flags & CALM) === 0 ? probe : { ...probe, isCalm: true };
+        return (flags & CALM) === 0 ? probe : { ...probe, isIdle: true };
       }
       const isRejected = (flags & REJECTED) !== 0;
       return { type: 'append-answer', from, to, term, index, isRejected, hint, ...woundOf(flags) };
@@ -272,6 +272,6 @@ const TYPE = {
   readAnswer: 12,
   roundHeartbeat: 13,
   roundHeartbeatAnswer: 14,
-  commitNews: 15,
+  commitOnly: 15,
   snapshotRequest: 16,
 } as const;

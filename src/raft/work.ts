@@ -10,13 +10,13 @@ export function takeAppend(state: RaftState): AppendWork | null {
   const entries = unstable.hasNext ? unstable.next() : NO_ENTRIES;
   const point = unstable.isSnapshotInProgress ? null : unstable.snapshot;
   const reset = point === null ? null : { point, configuration: state.log.configurations.at(point.index) };
-  const isChanged = term !== state.handedOut.term || vote !== state.handedOut.vote;
-  const heardLogs = takeHeardLogs(state);
-  const isWrite = entries.length > 0 || reset !== null || isChanged || heardLogs !== null;
+  const isChanged = term !== state.issuedHardState.term || vote !== state.issuedHardState.vote;
+  const peerIndexes = takeHeardLogs(state);
+  const isWrite = entries.length > 0 || reset !== null || isChanged || peerIndexes !== null;
   if (!isWrite && state.answers.length === 0) return null;
   // The commit index is persisted only with other writes. It is not worth its own sync, because the leader resends it.
   const hardState = isWrite ? { term, vote, commit: state.log.committed } : null;
-  if (hardState !== null) state.handedOut = hardState;
+  if (hardState !== null) state.issuedHardState = hardState;
   state.isWriting ||= isWrite;
   // Every receipt covers the whole unstable tail, including entries whose earlier receipt was ignored as stale.
   const last = unstable.entries.length > 0 ? { index: lastIndex, term: state.log.term(lastIndex) as number } : null;
@@ -27,16 +27,16 @@ export function takeAppend(state: RaftState): AppendWork | null {
   const chainBefore = first === undefined ? 0 : state.log.point(first.index - 1).chain;
   const receipt = { term, last, resetIndex: point?.index ?? 0 };
   const work = { reset, entries, chainBefore, hardState, answers, receipt };
-  return heardLogs === null ? work : { ...work, heardLogs };
+  return peerIndexes === null ? work : { ...work, peerIndexes };
 }
 
 export function takeCommitted(state: RaftState, room: Room): readonly LogEntry[] {
   const { log } = state;
   if (state.isInstalling || state.needsState) return NO_ENTRIES;
   if (room.committedEntries <= 0 || room.committedBytes <= 0) return NO_ENTRIES;
-  const low = log.handedOn + 1;
-  const high = Math.min(log.handOnEnd, low + room.committedEntries);
-  if (low >= high || state.isReadingToHandOn) return NO_ENTRIES;
+  const low = log.delivered + 1;
+  const high = Math.min(log.deliverableEnd, low + room.committedEntries);
+  if (low >= high || state.isReadingToDeliver) return NO_ENTRIES;
   let entries: readonly LogEntry[] | undefined;
   if (state.readEntries[0]?.index === low) {
     entries = limitBytes(state.readEntries, 0, Math.min(high - low, state.readEntries.length), room.committedBytes);
@@ -45,12 +45,12 @@ export function takeCommitted(state: RaftState, room: Room): readonly LogEntry[]
     entries = log.slice(low, high, room.committedBytes);
   }
   if (entries === undefined) {
-    state.isReadingToHandOn = true;
+    state.isReadingToDeliver = true;
     const bytesMax = Math.min(room.committedBytes, state.limits.appendBytesMax);
     state.reads.push({ target: null, term: state.term, low, high, bytesMax });
     return NO_ENTRIES;
   }
-  log.handedOn += entries.length;
+  log.delivered += entries.length;
   return entries;
 }
 

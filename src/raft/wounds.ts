@@ -12,15 +12,6 @@ import type { Progress } from './progress.ts';
 import type { RaftState } from './state.ts';
 import { UNKNOWN_CHAIN } from './types.ts';
 
-export interface Wound {
-  /** The ID of the read request sent to the leader. */
-  readonly readId: number;
-  /** The index that the log must reach, or null until the leader responds. */
-  readonly index: number | null;
-  /** The log has reached that index, but the recovery is not yet persisted. */
-  readonly isHealed: boolean;
-}
-
 /** Leader only: records from a response whether the follower is recovering. */
 export function noteWound(progress: Progress, answer: { readonly isWounded?: true }): void {
   const isWounded = answer.isWounded === true;
@@ -44,7 +35,7 @@ export function askHowFar(state: RaftState): void {
     state.wound = { readId: state.nextReadId, index: null, isHealed: false };
     state.nextReadId += 1;
   }
-  state.send(state.markWound({ type: 'read-request', from, to, term, id: state.wound.readId }));
+  state.send(state.flagIfRecovering({ type: 'read-request', from, to, term, id: state.wound.readId }));
 }
 
 /** Returns true if the response belongs to the recovery. Its index is committed, so it holds under later leaders. */
@@ -58,7 +49,7 @@ export function learnHowFar(state: RaftState, id: number, index: number): boolea
 /** Call after each step that may have advanced the durable or committed index. */
 export function checkHealed(state: RaftState): void {
   const { wound } = state;
-  if (wound === null || wound.index === null || wound.isHealed || state.log.handOnEnd <= wound.index) return;
+  if (wound === null || wound.index === null || wound.isHealed || state.log.deliverableEnd <= wound.index) return;
   // Wait until the leader has supplied the chain hash at the base.
   if (state.log.base.chain === UNKNOWN_CHAIN) return;
   state.wound = { ...wound, isHealed: true };

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PendingReads } from '../../src/raft/asks.ts';
 import type { ReadAnswer } from '../../src/raft/raft-protocol.ts';
-import { ReadQueue } from '../../src/raft/reads.ts';
+import { ReadQueue } from '../../src/raft/read-queue.ts';
 import { CoreNode, leaderOf } from './core-node.ts';
 
 /** Node 1 follows node 2. */

@@ -246,7 +246,7 @@ export class CoreWorld {
       if (frame.fromLife === this.#lives.get(from)) this.node(from).raft.snapshotSent(to, point.index, true);
     };
     if (!raft.beginInstall(point)) {
-      raft.answerUselessSnapshot();
+      raft.answerUnneededSnapshot();
       return tell();
     }
     this.counts.snapshots += 1;

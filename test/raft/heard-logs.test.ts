@@ -42,7 +42,7 @@ test('an old copy gives no vote to a server that lacks what both of them had ack
 
 test('a server refuses its vote to one whose log was longer before, and tells it so', () => {
   const voter = new CoreNode('2');
-  voter.state.heardLogs.set('1', 9);
+  voter.state.peerIndexes.set('1', 9);
 
   voter.raft.step({ type: 'vote-request', from: '1', to: '2', term: 1, isPreVote: false, last: { index: 5, term: 1 } });
 

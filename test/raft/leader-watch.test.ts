@@ -93,7 +93,7 @@ test('any word of the leader proves the hint wrong, before the pre-vote and afte
     node.tick(T - 1);
 
     assert.equal(node.state.role, 'follower');
-    assert.deepEqual([node.state.isLeaderGone, node.state.hurriedElections], [false, 0]);
+    assert.deepEqual([node.state.isLeaderGone, node.state.fastElections], [false, 0]);
     assert.equal(node.state.term, 1);
   }
 });
@@ -130,7 +130,7 @@ test('a hint about another node, or without a leader, changes nothing in a follo
   node.raft.unreachable('3');
   lost.raft.unreachable('2');
 
-  for (const { state } of [node, lost]) assert.deepEqual([state.isLeaderGone, state.hurriedElections], [false, 0]);
+  for (const { state } of [node, lost]) assert.deepEqual([state.isLeaderGone, state.fastElections], [false, 0]);
 });
 
 test('a probe changes nothing, whatever its term, in any role', () => {

@@ -282,7 +282,7 @@ test('a flipped bit anywhere in the ballot file or in the note is found, and cos
   const { disk, store } = await filled();
   const point = { index: 60, term: 2, chain: 5 };
   await disk.append(store, [], { term: 2, vote: 'n3', commit: 12 });
-  await disk.run(new Promise((resolve) => store.noteInstall(point, NO_CONFIGURATION, resolve)));
+  await disk.run(new Promise((resolve) => store.writeInstallMarker(point, NO_CONFIGURATION, resolve)));
   const ballot = Buffer.from(disk.ballotBytes ?? []);
   for (let at = 0; at < ballot.length * 8; at += 1) {
     disk.ballotBytes = flipped(ballot, at);
@@ -303,7 +303,7 @@ test('a flipped bit anywhere in the ballot file or in the note is found, and cos
 test('an announced snapshot makes up for a hole below it', async () => {
   const { disk, store } = await filled();
   const point = { index: 60, term: 2, chain: 5 };
-  await disk.run(new Promise((resolve) => store.noteInstall(point, NO_CONFIGURATION, resolve)));
+  await disk.run(new Promise((resolve) => store.writeInstallMarker(point, NO_CONFIGURATION, resolve)));
   await disk.write([{ type: 'delete', key: recordKey(9) }]);
 
   const again = await disk.open({ index: 60, term: 2 });
@@ -317,7 +317,7 @@ test('a state that went ahead by an announced snapshot resets the log; without t
   assert.equal(open.lastIndex, store.lastIndex);
   const point = { index: 60, term: 2, chain: 5 };
 
-  await disk.run(new Promise((resolve) => open.noteInstall(point, NO_CONFIGURATION, resolve)));
+  await disk.run(new Promise((resolve) => open.writeInstallMarker(point, NO_CONFIGURATION, resolve)));
   const again = await disk.reopen({ index: 60, term: 2 });
 
   assert.deepEqual([again.base, again.lastIndex], [point, 60]);

@@ -173,7 +173,7 @@ test('a crash between any two steps of taking a snapshot leaves a sound log', as
     const store = await openLogStore({ journal, ballot, clusterUuid: UUID, state: NO_STATE });
     await append(store, entriesOf([1, 1], 2, store.chain(1)), { term: 4, vote: 'a', commit: 1 });
     let state: SnapshotMeta = NO_STATE;
-    if (steps >= 1) await called((done) => store.noteInstall(point, reset.configuration, done));
+    if (steps >= 1) await called((done) => store.writeInstallMarker(point, reset.configuration, done));
     if (steps >= 2) state = { index: 50, term: 4 };
     if (steps >= 3) await append(store, [], { term: 4, vote: 'a', commit: 50 }, reset);
     await journal.close();

@@ -289,7 +289,7 @@ class Scenario {
     const point = state.log.point(index);
     const target = this.#node(to).raft;
     if (target.beginInstall(point)) target.restored(point, state.log.configurations.at(index));
-    else target.answerUselessSnapshot();
+    else target.answerUnneededSnapshot();
     raft.snapshotSent(to, index, true);
   }
 
@@ -375,8 +375,8 @@ function detailsOf(message: Message): string {
   const wounded = 'isWounded' in message ? ' wounded' : '';
   switch (message.type) {
     case 'append': {
-      const { previous, commit, entries, isNews } = message;
-      const list = entries.length === 0 ? (isNews ? ' news' : '') : ` [${placesOf(entries)}]`;
+      const { previous, commit, entries, isCommitOnly } = message;
+      const list = entries.length === 0 ? (isCommitOnly ? ' news' : '') : ` [${placesOf(entries)}]`;
       return ` after=${previous.index}/${previous.term} commit=${commit}${list}`;
     }
     case 'append-answer':

@@ -62,7 +62,7 @@ const message: Arbitrary<Message> = fc.oneof(
       previous: { index, term: previousTerm, chain: before },
       entries: [],
       commit,
-      isNews: true as const,
+      isCommitOnly: true as const,
     })),
   fc
     .record({
@@ -94,7 +94,7 @@ const message: Arbitrary<Message> = fc.oneof(
     ...head,
     held: number,
     heard: number,
-    isCalm: fc.constant(true as const),
+    isIdle: fc.constant(true as const),
   }),
 );
 

@@ -40,8 +40,8 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'entries are acknowledged before they are durable',
     file: 'raft/follower.js',
-    find: 'state.sendAfterAppend(state.markWound({',
-    replace: 'state.send(state.markWound({',
+    find: 'state.sendAfterAppend(state.flagIfRecovering({',
+    replace: 'state.send(state.flagIfRecovering({',
     seedsMax: 3,
   },
   {

@@ -13,7 +13,7 @@ import { type ApiContext, LISTENING_MAX, type SecretKey, WAITING_MAX } from '../
 import { API } from '../../api/operations.ts';
 import { packBackup } from '../../backup/pack-backup.ts';
 import { keepBackups, type ScheduleOptions } from '../../backup/schedule.ts';
-import { openStore } from '../../backup/system-open-store.ts';
+import { openStore } from '../../backup/system-backup-bytes.ts';
 import type { PromMetrics } from '../../base/prom-metrics.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import type { Log } from '../../base/telemetry.ts';
