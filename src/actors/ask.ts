@@ -83,7 +83,7 @@ export class AskTable {
         settled.done(settled.outcome);
       } catch (error) {
         // A failing callback must not affect the responding actor or the other callbacks.
-        this.#log.error('what an asker did with the outcome of an ask threw', { error: describeError(error) });
+        this.#log.error('an ask callback threw', { error: describeError(error) });
       }
     }
   }

@@ -137,7 +137,7 @@ export class Cell implements ActorRef<unknown, unknown> {
     try {
       this.#actor.stop?.();
     } catch (error) {
-      this.#context.log.error('the stop of an actor threw; it is gone all the same', { error: describeError(error) });
+      this.#context.log.error('an actor threw while stopping', { error: describeError(error) });
     }
     for (let letter = this.#mailbox.shift(); letter !== undefined; letter = this.#mailbox.shift()) {
       if (letter.ask === undefined) this.#lose(letter.message, 'stopped');

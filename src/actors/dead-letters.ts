@@ -39,6 +39,7 @@ export class DeadLetters {
     const name = letter.address.slice(letter.address.indexOf('/') + 1);
     this.#metrics.count('carillon_dead_letters_total', { actor: name });
     this.#listener?.(letter);
-    if (!this.#isExpected) this.#log.warn('a message reached nobody', { actor: letter.address, reason: letter.reason });
+    if (!this.#isExpected)
+      this.#log.warn('an actor message could not be delivered', { actor: letter.address, reason: letter.reason });
   }
 }

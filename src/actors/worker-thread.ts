@@ -129,11 +129,11 @@ export class WorkerThread<Config> {
     try {
       await this.#control.stop(STOP_DEADLINE_MS);
     } catch (error) {
-      log.warn('a thread did not stop as asked; it is ended', { thread: this.name, error: describeError(error) });
+      log.warn('a thread failed to stop; terminating it', { thread: this.name, error: describeError(error) });
       await this.#worker.terminate();
     }
     const grace = clock.after(EXIT_GRACE_MS, () => {
-      log.warn('a thread stopped its actors but did not end; it is ended', { thread: this.name });
+      log.warn('a thread stopped its actors but did not exit; terminating it', { thread: this.name });
       void this.#worker.terminate();
     });
     await this.#exited;

@@ -47,7 +47,7 @@ async function* pick<Part>(
     if (parts.length > 0) yield parts;
     const last = items.at(-1);
     if (last?.type === 'end' && last.end.sha256 !== sha256)
-      throw new CodedError('invalid', `${path}: another file has taken its place while it was read`);
+      throw new CodedError('invalid', `${path}: the file was replaced while it was being read`);
   }
 }
 

@@ -57,7 +57,7 @@ function checkWhole({ key, value }: BackupRow): void {
     throw new CodedError('invalid', WHY_PARTIAL);
 }
 
-const foreign = () => new CodedError('invalid', 'it is no backup that carillon has written');
+const foreign = () => new CodedError('invalid', 'it is not a Carillon backup');
 const damaged = (cause?: unknown) =>
   new CodedError('invalid', 'it is damaged or was changed: its content does not match its checksum', { cause });
 const cutOff = (cause?: unknown) =>

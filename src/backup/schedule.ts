@@ -99,7 +99,7 @@ export class BackupSchedule {
   async #try(): Promise<void> {
     const slow = new AbortController();
     const timer = this.#options.clock.after(TAKES_MS_MAX, () =>
-      slow.abort(new Error(`it was not there after ${TAKES_MS_MAX / 3_600_000} hours`)),
+      slow.abort(new Error(`it timed out after ${TAKES_MS_MAX / 3_600_000} hours`)),
     );
     const isLate = new Promise<never>((_resolve, reject) => {
       slow.signal.addEventListener('abort', () => reject(slow.signal.reason));

@@ -27,6 +27,6 @@ export async function* readBytes(path: string): AsyncGenerator<Uint8Array> {
 
 const UNREAD: ReadonlyMap<string | undefined, string> = new Map([
   ['ENOENT', 'there is no such file'],
-  ['EACCES', 'this user may not read it'],
+  ['EACCES', 'permission denied'],
   ['EISDIR', 'it is a directory'],
 ]);

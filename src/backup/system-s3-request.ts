@@ -120,7 +120,7 @@ async function send({ url: base, ...account }: S3Account, request: S3Request): P
       response.on('data', (chunk: Buffer) => {
         chunks.push(chunk);
         bytes += chunk.length;
-        if (bytes > REPLY_BYTES_MAX) outgoing.destroy(new Error('the answer is no answer of S3'));
+        if (bytes > REPLY_BYTES_MAX) outgoing.destroy(new Error('the response is too large to be from S3'));
       });
       response.on('error', reject);
       response.on('end', () =>

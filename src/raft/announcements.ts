@@ -34,7 +34,7 @@ export class Announcements {
     }
     if (last?.isDiskHanging !== isDiskHanging)
       log.warn(
-        `raft: ${isDiskHanging ? 'the disk has not written the log for seconds: no leader can count on this server' : 'the disk writes the log again'}`,
+        `raft: ${isDiskHanging ? 'the disk has not written the log for seconds; this server cannot acknowledge entries' : 'log writes have resumed'}`,
       );
     this.#standing = standing;
     metrics.gauge('carillon_raft_leader', role === 'leader' ? 1 : 0);

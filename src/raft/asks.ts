@@ -213,7 +213,7 @@ export class TransferAsks {
     const { leader, role, transfer } = raft.state;
     if (!isPending) return reply({ type: 'transferred', leader: role === 'leader' ? null : leader });
     const target = transfer?.target ?? null;
-    options.log.info('raft: leadership is handed over', { to: target === null ? null : options.nameOf(target) });
+    options.log.info('raft: transferring leadership', { to: target === null ? null : options.nameOf(target) });
     if (this.#replies.length >= ASKS_MAX) return reply({ type: 'transferred', leader: null });
     if (this.#replies.length === 0) this.#untilMs = untilMs;
     this.#replies.push(reply);

@@ -57,7 +57,7 @@ function add(configuration: Configuration, change: Extract<ConfigurationChange, 
   if (voters.includes(node)) return addVoter(configuration, change);
   if (replaces !== null) {
     if (!becomesVoter) return invalid(`${node} cannot replace ${replaces} without becoming a voter`);
-    if (!voters.includes(replaces)) return invalid(`${replaces} is no voter, so ${node} cannot replace it`);
+    if (!voters.includes(replaces)) return invalid(`${replaces} is not a voter, so ${node} cannot replace it`);
     const rival = learners.find((learner) => learner.replaces === replaces && learner.node !== node);
     if (rival !== undefined) return invalid(`${replaces} is being replaced by ${rival.node} already`);
   }
@@ -79,7 +79,7 @@ function addVoter({ voters }: Configuration, change: Extract<ConfigurationChange
 function promote(configuration: Configuration, node: string): ChangeResult {
   if (configuration.voters.includes(node)) return { type: 'unchanged' };
   const learner = configuration.learners.find((one) => one.node === node);
-  if (learner === undefined) return invalid(`${node} is no learner: add it first`);
+  if (learner === undefined) return invalid(`${node} is not a learner: add it first`);
   const others = configuration.learners.filter((one) => one !== learner);
   return withLearners(configuration, [...others, { ...learner, becomesVoter: true }]);
 }
@@ -122,7 +122,7 @@ function withLearners(configuration: Configuration, learners: readonly Learner[]
   const willVote = sorted.filter(({ becomesVoter }) => becomesVoter).map(({ node }) => node);
   const { voters } = promoteLearners(next, willVote);
   if (voters.length > VOTERS_MAX)
-    return invalid(`there would be ${voters.length} voters, ${VOTERS_MAX} at most are possible`);
+    return invalid(`there would be ${voters.length} voters; the maximum is ${VOTERS_MAX}`);
   return { type: 'changed', configuration: next };
 }
 

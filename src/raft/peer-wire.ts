@@ -25,7 +25,7 @@ export class PeerWire {
   read(from: string, body: Uint8Array): Message | undefined {
     const { nodeId, logStore, log } = this.#shell.options;
     const message = decodeMessage(body, from, nodeId, logStore.encoder);
-    if (message === undefined) log.warn('raft: a frame that cannot be read was dropped', { peer: from });
+    if (message === undefined) log.warn('raft: dropped a malformed frame', { peer: from });
     return message;
   }
 

@@ -258,7 +258,7 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
   #heal(): void {
     const done = this.whenDone(() => {
       this.raft.healed();
-      this.options.log.info('raft: the log has again all that it had lost; this server votes again');
+      this.options.log.info('raft: all lost log entries are recovered; this server votes again');
       this.scheduleFlush();
     });
     this.options.logStore.heal(done);
@@ -282,15 +282,15 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
   #installed({ point, configuration }: LogReset): void {
     this.raft.restored(point, configuration);
     this.#unapplied.clear();
-    this.options.log.info('raft: the state was replaced by the leader’s', { term: point.term, index: point.index });
+    this.options.log.info('raft: installed a snapshot from the leader', { term: point.term, index: point.index });
     this.options.listener.send({ type: 'installed', index: point.index, term: point.term });
     this.scheduleFlush();
   }
 }
 
 const ROLLBACK_REMEDY =
-  'This server neither votes nor counts until a leader has sent the entries that are missing. If there is no leader, start the ' +
-  'servers that are down, or start this one with its newest directory. If all that is left are old copies, see carillon cluster recover';
+  'This server does not vote or count towards a quorum until a leader has sent the missing entries. If there is no leader, start the ' +
+  'servers that are down, or start this one with its newest data directory. If only old copies remain, see carillon cluster recover';
 /** The unit of all timeouts, and the heartbeat interval. */
 const TICK_MS = 100;
 /**
@@ -298,6 +298,6 @@ const TICK_MS = 100;
  * that was suspended, say in a paused VM, sees its next tick before the write's completion.
  */
 const WRITE_TICKS_MAX = 600;
-const WRITE_HANGS = `raft log: the disk has not ended a write for ${(WRITE_TICKS_MAX * TICK_MS) / 1_000} s`;
+const WRITE_HANGS = `raft log: the disk has not completed a write for ${(WRITE_TICKS_MAX * TICK_MS) / 1_000} s`;
 const UNAPPLIED_ENTRIES_MAX = 4_096;
 const UNAPPLIED_BYTES_MAX = 8 * 1024 * 1024;

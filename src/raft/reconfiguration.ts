@@ -14,21 +14,21 @@ import { nameSuccessor, reviewTransfer } from './transfer.ts';
 export function configure(state: RaftState, change: ConfigurationChange): ConfigureAnswer {
   const { leader, role, log } = state;
   if (role !== 'leader') {
-    return refuse(leader === null ? 'no-leader' : 'not-leader', leader, 'only the leader changes who agrees');
+    return refuse(leader === null ? 'no-leader' : 'not-leader', leader, 'only the leader can change the membership');
   }
   // Wait for a commit in this term, or two leaders could each start a change that the other does not know about.
   if (!state.hasCommittedInTerm || state.transfer !== null || state.isLeaving) {
-    return refuse('no-leader', null, 'leadership is changing: ask again');
+    return refuse('no-leader', null, 'leadership is changing: try again');
   }
   const { configuration, index } = log.configurations.latest;
   if (configuration.outgoing.length > 0 || !state.isConfigurationCommitted) {
-    return refuse('conflict', leader, `a change is under way (entry ${index}): ask again once it is over`);
+    return refuse('conflict', leader, `a change is under way (entry ${index}): try again when it has finished`);
   }
   const result = changeMembership(configuration, change);
   if (result.type === 'invalid') return refuse('invalid', leader, result.message);
   if (result.type === 'unchanged') return { type: 'configured', index, term: log.term(index) ?? state.term };
   if (!hasActiveMajority(state, result.configuration.voters)) {
-    return refuse('conflict', leader, 'of the voters that would be left, too few answer to decide anything');
+    return refuse('conflict', leader, 'too few of the remaining voters are reachable to form a quorum');
   }
   place(state, result.configuration);
   return { type: 'configured', index: log.lastIndex, term: state.term };

@@ -139,8 +139,8 @@ export class SnapshotReceiver {
     this.#answer(transfer.from, transfer.chunk, transfer.offset, 'failed');
     this.#shell.raft.installFailed();
     if (error instanceof CodedError && error.code === 'storage-failed') throw error;
-    const reason = error?.message ?? 'the state machine gave no place to write it to';
-    this.#shell.options.log.warn(`raft: a snapshot could not be taken: ${reason}`);
+    const reason = error?.message ?? 'the state machine returned no writer';
+    this.#shell.options.log.warn(`raft: could not receive a snapshot: ${reason}`);
   }
 
   #answer(to: string, chunk: SnapshotChunk, offset: number, outcome: SnapshotAnswer['outcome']): void {

@@ -38,7 +38,7 @@ export class Snapshots {
   sendTo(peer: string): void {
     const { raft, options } = this.#shell;
     const { term } = raft.state;
-    options.log.info('raft: a follower is too far behind, sending it the state', { peer: options.nameOf(peer), term });
+    options.log.info('raft: a follower is too far behind, sending it a snapshot', { peer: options.nameOf(peer), term });
     this.#senders.get(peer)?.close();
     this.#transfers += 1;
     const sender = new SnapshotSender(this.#shell, peer, this.#transfers, (index, isDone) => {

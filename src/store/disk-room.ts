@@ -60,12 +60,15 @@ export class DiskRoom {
     if (last?.isScarce === this.#shortage?.isScarce) return;
     const place = `on the disk of ${disk.label}`;
     if (this.#shortage === null) {
-      log.info(`there is room again ${place}: ${roomText({ freeBytes: room.freeBytes })} are free`);
+      log.info(`there is enough space again ${place}: ${roomText({ freeBytes: room.freeBytes })} are free`);
       return;
     }
     const free = `only ${roomText(this.#shortage)} are free ${place}`;
-    if (this.#shortage.isScarce) log.warn(`${free}: no work starts here until there is more. Make room`);
-    else log.warn(`${free}: make room. With half of --min-free-mib no work starts here, and a full disk ends the node`);
+    if (this.#shortage.isScarce) log.warn(`${free}: no work starts on this node until you free up space`);
+    else
+      log.warn(
+        `${free}: free up space. Below half of --min-free-mib no work starts on this node, and a full disk stops it`,
+      );
   }
 }
 

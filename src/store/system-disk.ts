@@ -95,7 +95,7 @@ class SystemDisk implements Disk {
       const remedy = 'it is left as it is; start with an empty directory as a new node';
       throw new CodedError(
         'directory-unusable',
-        `${path} was kept by an earlier build, in a form not read here: ${remedy}`,
+        `${path} was written by an earlier build, in a format that this one cannot read: ${remedy}`,
       );
     }
     const journal = await openSystemJournal(`${path}${JOURNAL_SUFFIX}`);
@@ -204,9 +204,9 @@ async function holdsLevel(path: string): Promise<boolean> {
 async function beginLife(directory: string): Promise<void> {
   const [last, other] = (await readdir(directory)).filter((name) => LIFE_FILE.test(name));
   if (other !== undefined) {
-    const cause = 'as where a backup was unpacked over a directory that was not empty';
+    const cause = 'probably because a backup was unpacked into a non-empty directory';
     const remedy = 'empty the directory and unpack the backup again';
-    throw new CodedError('directory-unusable', `${directory} holds files of two times, ${cause}: ${remedy}`);
+    throw new CodedError('directory-unusable', `${directory} mixes files from two points in time, ${cause}: ${remedy}`);
   }
   const own = join(directory, `life-${randomBytes(8).toString('hex')}`);
   if (last === undefined) await writeFile(own, '', { mode: 0o600 });

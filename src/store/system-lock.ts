@@ -62,7 +62,7 @@ async function acquire(path: string, draft: string, own: Holder): Promise<Holder
     }
     await rm(claim, { force: true });
   }
-  throw new CodedError('directory-unusable', `${path} changes hands all the time; start one process after the other`);
+  throw new CodedError('directory-unusable', `${path} is contended by several processes; start them one at a time`);
 }
 
 async function describe(pid: number): Promise<Holder & { readonly isEnded: boolean }> {

@@ -73,7 +73,11 @@ describe('a backup file', () => {
     for (let length = 0; length < whole.length; length += 1) {
       const reason = await read(write('cut', whole.subarray(0, length))).catch(refusal);
 
-      assert.match(String(reason), length === 0 ? /: it is empty$/ : /: it is (cut off|no backup)/, `${length} bytes`);
+      assert.match(
+        String(reason),
+        length === 0 ? /: it is empty$/ : /: it is (cut off|not a Carillon backup)/,
+        `${length} bytes`,
+      );
     }
   });
 
@@ -102,10 +106,10 @@ describe('a backup file', () => {
     const text = gunzipSync(await pack(ROWS)).toString();
     const newer = text.replace('"format":1', '"format":2').replace('0.8.0', '0.12.0');
     const cases: readonly (readonly [name: string, content: string | Uint8Array, reason: RegExp])[] = [
-      ['text', 'hello', /it is no backup that carillon has written/],
-      ['gzip', gzipSync('hello\n'), /it is no backup that carillon has written/],
-      ['gzip of nothing', gzipSync(''), /it is no backup that carillon has written/],
-      ['json', gzipSync('{"carillon":"jobs"}\n'), /it is no backup that carillon has written/],
+      ['text', 'hello', /it is not a Carillon backup/],
+      ['gzip', gzipSync('hello\n'), /it is not a Carillon backup/],
+      ['gzip of nothing', gzipSync(''), /it is not a Carillon backup/],
+      ['json', gzipSync('{"carillon":"jobs"}\n'), /it is not a Carillon backup/],
       ['newer', gzipSync(newer), /carillon 0\.12\.0 wrote it in format 2.*: use carillon 0\.12\.0 or a newer one/],
       ['a row too few', gzipSync(text.replace(/\{"key":"job.*\n/, '')), /it is damaged or was changed/],
       ['two in one', gzipSync(text + text), /it is damaged or was changed/],
@@ -125,7 +129,7 @@ describe('a backup file', () => {
     const backup = await openBackup(path);
     write('replaced', await pack([...ROWS, ...ROWS]));
 
-    assert.match(String(await all(backup.rows()).catch(refusal)), /another file has taken its place/);
+    assert.match(String(await all(backup.rows()).catch(refusal)), /the file was replaced/);
   });
 
   test('of which a row cannot be read never passes for whole', async () => {

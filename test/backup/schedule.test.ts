@@ -54,7 +54,7 @@ describe('backups on a schedule', () => {
     await looked;
 
     assert.equal(files.size, 0);
-    assert.deepEqual(told, ['The backup of cluster dev to memory failed: it was not there after 6 hours']);
+    assert.deepEqual(told, ['The backup of cluster dev to memory failed: it timed out after 6 hours']);
   });
 
   test('whose place does not even answer are shown as late and told to people, and asked for once at a time', async () => {
@@ -70,7 +70,7 @@ describe('backups on a schedule', () => {
     clock.advance(HOUR_MS);
     await look();
 
-    assert.deepEqual(told, ['The backup of cluster dev to memory failed: it was not there after 6 hours']);
+    assert.deepEqual(told, ['The backup of cluster dev to memory failed: it timed out after 6 hours']);
     assert.equal(answer.calls, 1);
     answer.give();
     await new Promise(setImmediate);

@@ -86,7 +86,7 @@ test('a directory that has lost its log, or has one of an earlier build, is refu
     assertRefused(ended, DIRECTORY_UNUSABLE, /has lost its log and its ballot.*restore the whole directory/);
   }
   assertRefused(withoutIdentity, DIRECTORY_UNUSABLE, /has data \(log\) but no node\.json/);
-  assertRefused(withOldLog, DIRECTORY_UNUSABLE, /log was kept by an earlier build/);
+  assertRefused(withOldLog, DIRECTORY_UNUSABLE, /log was written by an earlier build/);
 });
 
 test('a directory whose log cannot be read is refused as unusable, with its ballot and without', async () => {

@@ -126,7 +126,7 @@ test('a change is refused with a reason: not the leader, under way, impossible',
   assert.equal(second.answer.code, 'conflict');
   assert(later.answer?.type === 'configure-refused');
   assert.equal(later.answer.code, 'invalid');
-  assert.match(later.answer.message, /n9 is no learner: add it first/);
+  assert.match(later.answer.message, /n9 is not a learner: add it first/);
 });
 
 test('a read is answered by any server, without a tick and without a write', async () => {

@@ -340,7 +340,7 @@ test('a leader that can commit nothing, since the disk of its last follower hang
   assert.equal(leader.role?.silentVoters, undefined);
 });
 
-test('a server stops once its disk has not ended a write for a minute', async () => {
+test('a server stops once its disk has not completed a write for a minute', async () => {
   const world = await new World({ voters: 1 }).start();
   const node = world.electLeader();
 
@@ -350,7 +350,7 @@ test('a server stops once its disk has not ended a write for a minute', async ()
   assert.deepEqual(node.stops, []);
   world.advance(2_000);
 
-  assert.match(String(node.stops[0]), /the disk has not ended a write for 60 s/);
+  assert.match(String(node.stops[0]), /the disk has not completed a write for 60 s/);
 });
 
 test('a server that stood still in the middle of a write, as in a paused machine, goes on', async () => {

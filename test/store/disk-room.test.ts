@@ -52,7 +52,7 @@ test('each change of a shortage is one line that names disk and room', async () 
       'warn only 90 MiB are free on the disk of /data',
       'warn only 40 MiB are free on the disk of /data',
       'warn only 70 MiB are free on the disk of /data',
-      'info there is room again on the disk of /data',
+      'info there is enough space again on the disk of /data',
     ],
   );
 });

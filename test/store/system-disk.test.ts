@@ -170,7 +170,7 @@ test('files of two different times are refused, as a backup leaves them that is 
   await assert.rejects(refused, hasCode('directory-unusable'));
   await assert.rejects(
     openSystemDisk(directory),
-    /holds files of two times, as where a backup was unpacked .*: empty the directory/,
+    /mixes files from two points in time, probably because a backup was unpacked .*: empty the directory/,
   );
   assert.deepEqual(await readdir(directory), before, 'it is left as it was');
   await rm(directory, { recursive: true });
