@@ -100,9 +100,6 @@ export function planFires(request: PlanRequest): readonly PlannedFire[] {
   return items;
 }
 
-<<<<<<< HEAD
-/** Returns the catch-up cutoff: times up to it are missed, and later times within the `open` periods run. */
-=======
 /**
  * Merges equal neighbours. Otherwise a job whose every time falls in a closure would exceed `ITEMS_MAX` without ever being due, and no
  * edit could close its chain.
@@ -114,8 +111,7 @@ function append(items: PlannedFire[], [added]: readonly PlannedFire[]): void {
   else items[items.length - 1] = { ...last, lastMs: added.lastMs, count: last.count + added.count };
 }
 
-/** Up to then no instant runs; after it all do that the timeline allows, which `open` says. */
->>>>>>> main
+/** Returns the catch-up cutoff: times up to it are missed, and later times within the `open` periods run. */
 function lastMissedMs(request: PlanRequest, open: readonly Stretch[]): number {
   const { nowMs, windowMs, catchUp } = request;
   const windowFromMs = nowMs - windowMs - 1;
