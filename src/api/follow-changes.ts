@@ -1,6 +1,6 @@
 /** `events`: says what has changed, so that whoever shows it need not ask again and again. */
 
-import { pauseOn } from '../base/pause-on.ts';
+import { pauseOn } from '../base/time.ts';
 import { type Changes, isNothing, joinChanges, NOTHING_CHANGED } from '../scheduler/storage/changes.ts';
 import { NAMED_JOBS_MAX } from './backend/change-feed.ts';
 import type { Answer, AnswerEvent, ApiContext, Call, ChangeEvent } from './call.ts';

@@ -3,7 +3,7 @@
  * same offsets. Each part is asked for when the reader has taken the one before.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { pauseOn } from '../base/pause-on.ts';
+import { pauseOn } from '../base/time.ts';
 import type { OutputPart } from '../executors/executor.ts';
 import { FINISH_TAIL_BYTES } from '../executors/results/finishes.ts';
 import type { WorkProgress } from '../jobs/work-progress.ts';

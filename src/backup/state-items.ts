@@ -4,8 +4,7 @@
  *   snapshot ──► head ──► rows, page by page ──► execution outputs, if requested
  */
 import { CodedError } from '../base/errors.ts';
-import { pauseOn } from '../base/pause-on.ts';
-import type { Clock } from '../base/time.ts';
+import { type Clock, pauseOn } from '../base/time.ts';
 import { isPartial } from '../scheduler/state/restored.ts';
 import { decodeRow } from '../scheduler/state/row-bytes.ts';
 import { keys } from '../scheduler/state/row-keys.ts';

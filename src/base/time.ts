@@ -18,3 +18,8 @@ export interface Clock {
    */
   after(delayMs: number, run: () => void, looseMs?: number): Timer;
 }
+
+/** Sleeps on the given clock, which is virtual in tests and in the simulator. */
+export function pauseOn(clock: Pick<Clock, 'after'>, delayMs: number): Promise<void> {
+  return new Promise((resolve) => void clock.after(delayMs, resolve));
+}

@@ -8,9 +8,8 @@
  * after it is durable. Only `signal` ends the wait; the log tells the operator what to do.
  */
 import { CodedError, unreachable } from '../base/errors.ts';
-import { pauseOn } from '../base/pause-on.ts';
 import type { Log } from '../base/telemetry.ts';
-import type { Clock } from '../base/time.ts';
+import { type Clock, pauseOn } from '../base/time.ts';
 import {
   type Decision,
   decideAgent,

@@ -13,9 +13,8 @@ import { messageOf } from '../base/errors.ts';
 import { rateLimited } from '../base/rate-limited.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
 import type { Clock, Timer } from '../base/time.ts';
-import { dialNats } from './nats-dial.ts';
+import { dialNats, whyUnreached } from './nats-dial.ts';
 import type { NatsDoor } from './nats-door.ts';
-import { whyUnreached } from './nats-reasons.ts';
 import { BusyServers, REDIAL_MS } from './redial.ts';
 import { SendWindow } from './send-window.ts';
 

@@ -6,14 +6,21 @@
  */
 import type { Clock } from '../base/time.ts';
 import { Lanes } from './lanes.ts';
-import { htmlLetter, type Letter, type LetterSender, plainLetter, writeLetter } from './letter.ts';
+import {
+  htmlLetter,
+  type Letter,
+  type LetterSender,
+  noticeLetter,
+  plainLetter,
+  testLetter,
+  writeLetter,
+} from './letter.ts';
 import { patientMail } from './mail-attempts.ts';
 import type { Failure, Message, Messenger, Undelivered } from './message.ts';
 import { oneLine } from './plain-text.ts';
 import type { Send, Tools } from './receivers/receiver.ts';
 import { allRecipients, type Listener, type Rules, recipientsOf, wishesOf } from './rules.ts';
 import type { MailServer, SendMail } from './system-mail.ts';
-import { noticeLetter, testLetter } from './test-letter.ts';
 import type { Sender } from './variables.ts';
 import { BY_MAIL, type Wish } from './wishes.ts';
 

@@ -7,7 +7,6 @@ import { addressesIn } from '../jobs/addresses.ts';
 import type { Happening } from '../jobs/happening.ts';
 import type { Notify } from '../jobs/notify.ts';
 import { meetsTag } from '../jobs/placement.ts';
-import type { Message } from './message.ts';
 
 /** One subscription from the servers' rules. The leader stores it in the state. */
 export interface Wish {
@@ -38,7 +37,11 @@ export const PROBLEMS: readonly Happening[] = ['failed', 'recovered', 'missed', 
 /** The defaults for email addresses. */
 export const BY_MAIL = { readers: 'people', happenings: PROBLEMS } as const;
 
-type ToldJob = Pick<Message['job'], 'labels' | 'ownerEmail' | 'notify'>;
+interface ToldJob {
+  readonly labels: Readonly<Record<string, string>>;
+  readonly ownerEmail: string;
+  readonly notify: Notify | null;
+}
 
 /** A summary goes to subscribers of the summarised type (`summed`), a recovery only to those who also get `endOf`. */
 export interface Subject {

@@ -5,8 +5,7 @@
  *                                                          └ restart: what can goes on without the node, which does not leave then
  */
 import { askPromise } from '../actors/ask.ts';
-import { pauseOn } from '../base/pause-on.ts';
-import type { Clock } from '../base/time.ts';
+import { type Clock, pauseOn } from '../base/time.ts';
 import type { Consensus } from './consensus.ts';
 import type { Work } from './work.ts';
 

@@ -1,8 +1,7 @@
 import type { ActorRef } from '../../actors/actor.ts';
 import { askPromise } from '../../actors/ask.ts';
 import { CodedError } from '../../base/errors.ts';
-import { pauseOn } from '../../base/pause-on.ts';
-import type { Clock } from '../../base/time.ts';
+import { type Clock, pauseOn } from '../../base/time.ts';
 import { keys } from '../../scheduler/state/row-keys.ts';
 import type { JobRow, MetaRow } from '../../scheduler/state/rows.ts';
 import type { StateMessage } from '../../scheduler/storage/state-actor.ts';

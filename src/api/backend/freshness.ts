@@ -3,8 +3,7 @@
  * believes that it leads, and an idle cluster logs nothing. So the server asks a quorum how far the log is committed (Raft's
  * ReadIndex) and waits until it has applied that much. One confirmation serves all reads of the next two seconds.
  */
-import { pauseOn } from '../../base/pause-on.ts';
-import type { Clock, Timer } from '../../base/time.ts';
+import { type Clock, pauseOn, type Timer } from '../../base/time.ts';
 import type { Staleness } from '../../jobs/staleness.ts';
 
 export interface FreshnessOptions {

@@ -4,8 +4,7 @@
  */
 import type { ActorRef } from '../../actors/actor.ts';
 import { CodedError } from '../../base/errors.ts';
-import { pauseOn } from '../../base/pause-on.ts';
-import type { Clock } from '../../base/time.ts';
+import { type Clock, pauseOn } from '../../base/time.ts';
 import type { StateMessage } from '../../scheduler/storage/state-actor.ts';
 import type { StoredAnswer } from '../../scheduler/storage/storing.ts';
 import { awaitStored } from './await-stored.ts';

@@ -6,7 +6,7 @@
  *                   ▲───── backpressure, no leader ──┘
  */
 import { CodedError, type ErrorCode, messageOf, noSuch } from '../../base/errors.ts';
-import { pauseOn } from '../../base/pause-on.ts';
+import { pauseOn } from '../../base/time.ts';
 import type { Job } from '../../jobs/job.ts';
 import { RUN_CHANGE_BYTES_MAX } from '../../jobs/run.ts';
 import { overlapMessage } from '../../scheduler/state/apply-run-job.ts';

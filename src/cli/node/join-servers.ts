@@ -10,9 +10,8 @@ import { hostname } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isLoopbackHost } from '../../api/doors/http-guard.ts';
 import type { Meeting } from '../../cluster/formation-rules.ts';
-import { dialNats } from '../../cluster/nats-dial.ts';
+import { dialNats, whyUnreached } from '../../cluster/nats-dial.ts';
 import type { NatsDoor } from '../../cluster/nats-door.ts';
-import { whyUnreached } from '../../cluster/nats-reasons.ts';
 import type { NodeSettings } from '../settings/table.ts';
 import { ownerOf, partsOf } from './peer-nats-config.ts';
 

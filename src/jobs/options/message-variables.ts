@@ -1,7 +1,6 @@
 /** Template options for notifications and output processors. The first variables are Dkron's, under the same names. */
 import { CodedError } from '../../base/errors.ts';
-import { parseTemplate, type Template } from '../../base/template.ts';
-import { insideJson } from '../../base/template-functions.ts';
+import { insideJson, parseTemplate, type Template } from '../../base/template.ts';
 import { isJson } from '../../base/text.ts';
 import { needed, type Option, type OptionWords } from './option.ts';
 

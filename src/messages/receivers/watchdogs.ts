@@ -5,9 +5,8 @@
 import { sha256Hex } from '../../base/hash.ts';
 import type { Happening } from '../../jobs/happening.ts';
 import { addressTemplate } from '../../jobs/options/message-variables.ts';
-import { plainLetter } from '../letter.ts';
+import { plainLetter, TEST } from '../letter.ts';
 import type { Message } from '../message.ts';
-import { TEST } from '../test-letter.ts';
 import { receiverKind, type Tools } from './receiver.ts';
 
 const SIGNS: readonly Happening[] = ['started', 'succeeded', 'failed', 'missed'];
