@@ -130,16 +130,16 @@ function wrong(what: string): CodedError {
 function render(parts: readonly Part[], values: Values, encode: Encode): string {
   const texts = parts.map((part) => {
     if (part.type === 'text') return part.text;
-    const { text, isFit } = evaluate(part.words, values);
-    if (part.type === 'value') return isFit ? text : encode(text);
+    const { text, isEscaped } = evaluate(part.words, values);
+    if (part.type === 'value') return isEscaped ? text : encode(text);
     return render(isTrue(text) ? part.then : part.otherwise, values, encode);
   });
   return texts.join('');
 }
 
-/** `isFit` means that a function has already escaped the text. */
-function evaluate(words: readonly string[], values: Values): { readonly text: string; readonly isFit: boolean } {
-  let result = { text: '', isFit: false };
+/** `isEscaped` means that a function has already escaped the text. */
+function evaluate(words: readonly string[], values: Values): { readonly text: string; readonly isEscaped: boolean } {
+  let result = { text: '', isEscaped: false };
   for (let from = 0; from < words.length; ) {
     const bar = words.indexOf('|', from);
     const until = bar < 0 ? words.length : bar;
@@ -147,7 +147,7 @@ function evaluate(words: readonly string[], values: Values): { readonly text: st
     const own = rest.map((word) => wordValue(word, values));
     const call = Object.hasOwn(FUNCTIONS, first) ? FUNCTIONS[first] : undefined;
     // In a pipeline, the previous result is the function's last argument.
-    result = call?.(from === 0 ? own : [...own, result.text]) ?? { text: wordValue(first, values), isFit: false };
+    result = call?.(from === 0 ? own : [...own, result.text]) ?? { text: wordValue(first, values), isEscaped: false };
     from = until + 1;
   }
   return result;
@@ -158,8 +158,8 @@ function wordValue(word: string, values: Values): string {
   return word.startsWith('"') ? JSON.parse(word) : (values[word.slice(1)] ?? '');
 }
 
-/** `isFit` means that the text is already escaped and must not be escaped again. */
-type TemplateFunction = (values: readonly string[]) => { readonly text: string; readonly isFit: boolean };
+/** `isEscaped` means that the text is already escaped and must not be escaped again. */
+type TemplateFunction = (values: readonly string[]) => { readonly text: string; readonly isEscaped: boolean };
 
 /** Named as in Go's `text/template`. `json` is an addition. */
 const FUNCTIONS: Readonly<Record<string, TemplateFunction>> = {
@@ -180,7 +180,7 @@ const FUNCTIONS: Readonly<Record<string, TemplateFunction>> = {
       const value = left.shift() ?? '';
       return verb === 'q' ? JSON.stringify(value) : value;
     });
-    return { text, isFit: isQuoted };
+    return { text, isEscaped: isQuoted };
   },
 };
 
@@ -195,11 +195,11 @@ function isTrue(text: string): boolean {
 }
 
 function plain(text: string) {
-  return { text, isFit: false };
+  return { text, isEscaped: false };
 }
 
 function escaped(text: string) {
-  return { text, isFit: true };
+  return { text, isEscaped: true };
 }
 
 function truth(value: boolean) {

@@ -8,7 +8,7 @@ export interface AutopilotOptions
   extends Pick<MembershipRequestsOptions, 'node' | 'nameOf' | 'clock' | 'askRaft' | 'after'> {
   readonly log: Log;
   readonly metrics: Metrics;
-  readonly membership: Pick<MembershipRequests, 'carryOut'>;
+  readonly membership: Pick<MembershipRequests, 'execute'>;
   /** How long a server may be unreachable before it is removed; 0 disables removal. */
   readonly removeGoneAfterMs: number;
 }
@@ -59,7 +59,7 @@ export class Autopilot {
     if (gone.type === 'keep') {
       return this.#log.warn(`server ${server} is gone and is not removed: ${gone.why}`, { seconds });
     }
-    membership.carryOut({ type: 'configure', change: { type: 'remove', node: gone.node } }, (answer) => {
+    membership.execute({ type: 'configure', change: { type: 'remove', node: gone.node } }, (answer) => {
       if (answer.type === 'failed') {
         return this.#log.warn(`server ${server} is gone and could not be removed: ${answer.message}`, { seconds });
       }

@@ -136,7 +136,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
       case 'membership':
         // Without a leader, answer a status request from local knowledge.
         if (this.#leader === null && message.request.type === 'status') {
-          return this.#membership.carryOut(message.request, reply);
+          return this.#membership.execute(message.request, reply);
         }
         return this.#order({ type: 'membership-request', id: this.#nextId++, request: message.request }, reply);
       case 'await-run':
@@ -223,7 +223,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     pending.wasTaken = true;
     if (this.#leader !== node) toServer(this.#leader, order);
     else if (order.type === 'membership-request') {
-      this.#membership.carryOut(order.request, (answer) => this.#finish(pending, answer));
+      this.#membership.execute(order.request, (answer) => this.#finish(pending, answer));
     }
   }
 
@@ -260,7 +260,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
         this.#options.toServer(from, { type: 'membership-answer', id, answer });
       // A newly elected leader can report its peers' progress before it is ready for other requests.
       const isReady = this.#leader === this.#options.node || request.type === 'status';
-      return isReady ? this.#membership.carryOut(request, answered) : answered(NO_LEADER);
+      return isReady ? this.#membership.execute(request, answered) : answered(NO_LEADER);
     }
     const pending = this.#pending.get(message.type === 'forward-answer' ? message.scope : message.id);
     if (pending?.sentTo !== from) return;
@@ -273,7 +273,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
 
   #hear(event: StateEvent): void {
     if (event.type === 'run-ended') return this.#watchers.ended(event.run, event.finished);
-    if (event.type === 'job-deleted') return this.#watchers.tellJob(event.uid);
+    if (event.type === 'job-deleted') return this.#watchers.onJobDeleted(event.uid);
     if (event.type !== 'answered') return;
     const pending = this.#pending.get(event.scope);
     if (pending?.order.type !== 'forward') return;
@@ -361,7 +361,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     if (order.type === 'forward') return this.#finish(pending, mayBeDone(pending) ? NOT_ANSWERED : refusal);
     if (order.request.type !== 'status') return this.#finish(pending, mayBeDone(pending) ? UNKNOWN : NO_LEADER);
     this.#forget(pending);
-    for (const { reply } of clients) this.#membership.carryOut(order.request, reply);
+    for (const { reply } of clients) this.#membership.execute(order.request, reply);
   }
 
   #ask<Message, Answer>(

@@ -60,7 +60,7 @@ export class MembershipRequests {
     this.#options = options;
   }
 
-  carryOut(request: MembershipRequest, answered: Answered): void {
+  execute(request: MembershipRequest, answered: Answered): void {
     if (this.#requests >= REQUESTS_MAX) {
       return answered({ type: 'failed', code: 'overloaded', message: 'the leader has too many requests at once' });
     }

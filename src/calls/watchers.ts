@@ -58,7 +58,7 @@ export class Watchers {
   }
 
   /** Releases the watchers of a deleted job's runs. */
-  tellJob(uid: string): void {
+  onJobDeleted(uid: string): void {
     for (const run of this.#byRun.keys()) if (run.startsWith(`${uid}-`)) this.#tell(run, null);
   }
 

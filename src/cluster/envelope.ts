@@ -20,11 +20,11 @@ export interface Envelope {
   readonly thread: Thread;
   /** Raft group, 0 to 65,535. */
   readonly group: number;
-  /** Cluster uuid; `NOBODY` before genesis. */
+  /** Cluster uuid; `NULL_ID` before genesis. */
   readonly cluster: string;
   readonly from: string;
   readonly fromBoot: number;
-  /** nodeId, or `NOBODY` for every node. */
+  /** nodeId, or `NULL_ID` for every node. */
   readonly to: string;
   /** The receiver's boot counter, or 0 for any boot. */
   readonly toBoot: number;

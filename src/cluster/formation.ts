@@ -34,7 +34,7 @@ export interface Formation {
 
 export interface FormationOptions {
   /** Used only by this boot of this node. The caller closes it. */
-  readonly hall: Hall;
+  readonly discovery: Hall;
   /** Freshly opened, so its boot counter is new. */
   readonly identity: Identity;
   readonly files: IdentityFiles;
@@ -62,7 +62,7 @@ export interface FormationOptions {
   /** Called once if the process must stop after start-up, because a newer incarnation runs or the disk failed. */
   readonly onMustStop: (error: unknown) => void;
   /** See `PresenceOptions`. Active from the first announcement. */
-  readonly onLife?: (nodeId: string, boot: number) => void;
+  readonly onPeerBoot?: (nodeId: string, boot: number) => void;
 }
 
 export interface Formed {
@@ -85,7 +85,7 @@ export async function formOrJoin(options: FormationOptions): Promise<Formed> {
   try {
     await listen(options, presence).catch((error: unknown) => giveBootBack(options, presence, error));
     const formation = knownFormation(presence.identity, isServer) ?? (await form(options, presence));
-    presence.become({ stage: 'running' });
+    presence.update({ stage: 'running' });
     if (!isServer) watchVoters({ ...options, onMustStop }, presence);
     return { identity: presence.identity, formation, presence };
   } catch (error) {
@@ -120,7 +120,7 @@ async function giveBootBack({ files }: FormationOptions, { identity }: Presence,
 
 /** Listens until every live node has had time to answer. Starts over if the connection drops. */
 async function listen(options: FormationOptions, presence: Presence): Promise<void> {
-  const { hall, clock, natsAddress } = options;
+  const { discovery, clock, natsAddress } = options;
   const waiting = new WaitingLines(options);
   const sinceMs = clock.monotonic();
   let openSinceMs: number | undefined;
@@ -128,18 +128,18 @@ async function listen(options: FormationOptions, presence: Presence): Promise<vo
     const nowMs = clock.monotonic();
     await follow(options, presence, nowMs);
     refuseDuplicate(presence, nowMs);
-    if (!hall.isOpen) openSinceMs = undefined;
+    if (!discovery.isOpen) openSinceMs = undefined;
     else if (openSinceMs === undefined) {
       openSinceMs = nowMs;
       // Announce again now: anything sent before the connection was up is lost.
-      presence.become({});
+      presence.update({});
     }
     if (openSinceMs !== undefined && nowMs - openSinceMs >= LISTEN_MS && presence.echoMs >= openSinceMs) return;
     // Log only unusual delays, not the first connection or the normal 300 ms.
     if (openSinceMs === undefined) {
-      if (nowMs - sinceMs >= CONNECT_MS) waiting.say(noHall(options), true);
+      if (nowMs - sinceMs >= CONNECT_MS) waiting.report(noHall(options), true);
     } else if (nowMs - openSinceMs >= SAY_AGAIN_MS)
-      waiting.say(`hears nothing by NATS at ${natsAddress}, not even itself`, true);
+      waiting.report(`hears nothing by NATS at ${natsAddress}, not even itself`, true);
     await pause(options);
   }
 }
@@ -147,7 +147,7 @@ async function listen(options: FormationOptions, presence: Presence): Promise<vo
 /** Moves an agent to the successor cluster if its own was recovered from one server. */
 async function follow({ isServer, files, log }: FormationOptions, presence: Presence, nowMs: number): Promise<void> {
   const { identity } = presence;
-  const heard = presence.peers.livesWithin(HEARD_MS, nowMs);
+  const heard = presence.peers.incarnationsWithin(HEARD_MS, nowMs);
   const peer = isServer
     ? undefined
     : heard.find(({ isProven, here }) => isProven && here.stage === 'running' && isSuccessor(identity, here));
@@ -155,27 +155,27 @@ async function follow({ isServer, files, log }: FormationOptions, presence: Pres
   log.info('the cluster was recovered from one of its servers, and this agent follows', { peer: peer.here.name });
   const { clusterUuid, voters } = peer.here;
   const formerUuids = [identity.clusterUuid ?? '', ...(identity.formerUuids ?? [])].slice(0, FORMER_MAX);
-  presence.become({ identity: await saveIdentity(files, { ...identity, clusterUuid, formerUuids, voters }) });
+  presence.update({ identity: await saveIdentity(files, { ...identity, clusterUuid, formerUuids, voters }) });
 }
 
 async function form(options: FormationOptions, presence: Presence): Promise<Formation> {
-  const { hall, clock } = options;
+  const { discovery, clock } = options;
   const waiting = new WaitingLines(options);
   const settling = new Settling();
   const sinceMs = clock.monotonic();
-  presence.become({ stage: 'forming' });
+  presence.update({ stage: 'forming' });
   for (;;) {
     const nowMs = clock.monotonic();
     refuseDuplicate(presence, nowMs);
-    const decision: Decision = hall.isOpen
+    const decision: Decision = discovery.isOpen
       ? decide(options, presence, { settling, sinceMs, nowMs })
       : { type: 'wait', message: noHall(options), needsHelp: true };
     if (decision.type === 'wait') {
       const others = presence.peers.heardWithin(HEARD_MS, nowMs);
-      waiting.say(decision.message, decision.needsHelp, !others.some(({ here }) => here.clusterUuid !== null));
+      waiting.report(decision.message, decision.needsHelp, !others.some(({ here }) => here.clusterUuid !== null));
     } else {
       const identity = await act(options, presence, decision);
-      presence.become({ identity });
+      presence.update({ identity });
       const formation = decision.type === 'join' ? knownFormation(identity, options.isServer) : undefined;
       if (formation !== undefined) return formation;
     }
@@ -184,7 +184,7 @@ async function form(options: FormationOptions, presence: Presence): Promise<Form
 }
 
 function refuseDuplicate(presence: Presence, nowMs: number): void {
-  const refusal = judgeStart(presence.standing, presence.peers.livesWithin(HEARD_MS, nowMs));
+  const refusal = judgeStart(presence.standing, presence.peers.incarnationsWithin(HEARD_MS, nowMs));
   if (refusal !== undefined) throw new CodedError(refusal.code, refusal.message);
 }
 
@@ -294,7 +294,7 @@ class WaitingLines {
     this.#onWaiting = onWaiting;
   }
 
-  say(message: string, needsHelp: boolean, isAlone = false): void {
+  report(message: string, needsHelp: boolean, isAlone = false): void {
     this.#onWaiting(message, isAlone);
     const silentMs = this.#clock.monotonic() - this.#saidMs;
     if (silentMs < (message === this.#said ? SAY_AGAIN_MS : SAY_CHANGED_MS)) return;
@@ -326,13 +326,13 @@ function watchVoters({ files, onMustStop }: FormationOptions, presence: Presence
     const { clusterUuid } = identity;
     const voters = votersHeard(presence);
     if (clusterUuid === null || voters === undefined || voters.join() === identity.voters?.join()) return;
-    presence.become({ identity: await joinCluster(files, identity, clusterUuid, voters) });
+    presence.update({ identity: await joinCluster(files, identity, clusterUuid, voters) });
   }
 }
 
 /** Returns the voters according to the server with the newest membership; ties go to the latest announcement. */
-function votersHeard({ fellowServers }: Presence): readonly string[] | undefined {
-  const [newest] = fellowServers.toSorted(
+function votersHeard({ peerServers }: Presence): readonly string[] | undefined {
+  const [newest] = peerServers.toSorted(
     (left, right) => right.here.membershipIndex - left.here.membershipIndex || right.heardMs - left.heardMs,
   );
   return newest?.here.voters ?? undefined;

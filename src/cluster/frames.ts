@@ -26,7 +26,7 @@ export class Frames {
     this.#options = options;
   }
 
-  /** Addresses the frame to the peer's last known boot. `NOBODY` addresses every node. */
+  /** Addresses the frame to the peer's last known boot. `NULL_ID` addresses every node. */
   seal(channel: Channel, to: string, body: Uint8Array): Uint8Array {
     const { self, thread, boots } = this.#options;
     const { cluster, nodeId: from, boot: fromBoot, key } = self;
@@ -35,7 +35,7 @@ export class Frames {
     return encodeEnvelope({ channel, thread, count: this.#count, group: GROUP, ...addressed, body }, key);
   }
 
-  hearOf(nodeId: string, boot: number): void {
+  recordBoot(nodeId: string, boot: number): void {
     this.#options.boots.hear(nodeId, boot);
   }
 

@@ -3,7 +3,7 @@
  * cluster uuid is known. Nodes use it to announce themselves, to form a cluster, and to detect duplicate nodes and
  * clusters. Implementations: `memory-hall.ts`, `nats-hall.ts`.
  *
- * A discovery message is an envelope on channel `alive` whose cluster and recipient are `NOBODY`.
+ * A discovery message is an envelope on channel `alive` whose cluster and recipient are `NULL_ID`.
  */
 import { decodeEnvelope, type EnvelopeRefusal, encodeEnvelope, NOBODY } from './envelope.ts';
 
@@ -31,9 +31,9 @@ export function isHeard(speaker: Guest, hearer: Guest): boolean {
 
 export interface Hall {
   /** Broadcasts a message, to the sender too. Dropped while disconnected. */
-  say(body: Uint8Array): void;
+  broadcast(body: Uint8Array): void;
   /** Accepts only one listener. */
-  onWord(listener: (word: Word) => void): void;
+  onMessage(listener: (word: Word) => void): void;
   /** False while NATS is unreachable. */
   readonly isOpen: boolean;
   close(): Promise<void>;

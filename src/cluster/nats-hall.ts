@@ -15,7 +15,7 @@ export interface NatsHallOptions extends RefusedFramesOptions {
 export function openNatsHall(options: NatsHallOptions): Hall {
   const { speaker, clusterName, connection } = options;
   const subjects = new Subjects(clusterName);
-  const subject = subjects.hallOf(speaker);
+  const subject = subjects.discoverySubjectOf(speaker);
   const refuse = noteRefused(options);
   let listener: ((word: Word) => void) | undefined;
   let isClosed = false;
@@ -24,16 +24,16 @@ export function openNatsHall(options: NatsHallOptions): Hall {
     if (heard.type === 'refused') return refuse(heard.reason, 'alive');
     listener?.(heard.word);
   };
-  const subscriptions = subjects.hallsFor(speaker).map((heard) => connection.subscribe(heard, hear));
+  const subscriptions = subjects.discoverySubjectsFor(speaker).map((heard) => connection.subscribe(heard, hear));
   return {
     get isOpen() {
       return !isClosed && connection.status === 'connected';
     },
-    say(body) {
+    broadcast(body) {
       if (!isClosed) connection.publish(subject, sealWord(speaker, body));
     },
-    onWord(wanted) {
-      assert(listener === undefined, 'a hall has one listener');
+    onMessage(wanted) {
+      assert(listener === undefined, 'discovery has one listener');
       listener = wanted;
     },
     close() {

@@ -68,8 +68,8 @@ class NatsTransport implements Transport {
     this.#publish(to, channel, body, reply);
   }
 
-  hearOf(nodeId: string, boot: number): void {
-    this.#frames.hearOf(nodeId, boot);
+  recordBoot(nodeId: string, boot: number): void {
+    this.#frames.recordBoot(nodeId, boot);
   }
 
   broadcast(channel: 'leader', body: Uint8Array): void {
@@ -179,15 +179,17 @@ export class Subjects {
   }
 
   /** The subject on which a node publishes its discovery messages. */
-  hallOf({ nodeId, name, isServer }: Guest): string {
-    const hall = `${this.#prefix}.alive`;
-    return isServer ? hall : `${hall}.${name}.${nodeId}`;
+  discoverySubjectOf({ nodeId, name, isServer }: Guest): string {
+    const discovery = `${this.#prefix}.alive`;
+    return isServer ? discovery : `${discovery}.${name}.${nodeId}`;
   }
 
   /** The discovery subjects that a node subscribes to (see `canHear`). Some messages match two of them. */
-  hallsFor({ nodeId, name, isServer }: Guest): readonly string[] {
-    const hall = `${this.#prefix}.alive`;
-    return isServer ? [hall, `${hall}.*.*`] : [hall, `${hall}.${name}.*`, `${hall}.*.${nodeId}`];
+  discoverySubjectsFor({ nodeId, name, isServer }: Guest): readonly string[] {
+    const discovery = `${this.#prefix}.alive`;
+    return isServer
+      ? [discovery, `${discovery}.*.*`]
+      : [discovery, `${discovery}.${name}.*`, `${discovery}.*.${nodeId}`];
   }
 
   /** Prefix of the inboxes for "no responders" replies. */

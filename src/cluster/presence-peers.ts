@@ -59,7 +59,7 @@ export class Peers {
   }
 
   /** Returns every recent incarnation, for conflict detection. */
-  livesWithin(ageMs: number, nowMs: number): Peer[] {
+  incarnationsWithin(ageMs: number, nowMs: number): Peer[] {
     return [...this.#arrived.values(), ...this.#starting.values()].filter(({ heardMs }) => nowMs - heardMs <= ageMs);
   }
 

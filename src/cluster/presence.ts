@@ -19,7 +19,7 @@ import { judgeRunning, type Standing } from './presence-rules.ts';
 import { ANSWERS_MAX, type Answer, decodeHere, encodeHere, type Here, type Stage } from './presence-word.ts';
 
 export interface PresenceOptions {
-  readonly hall: Hall;
+  readonly discovery: Hall;
   readonly identity: Identity;
   readonly isServer: boolean;
   readonly knownLevel: number;
@@ -38,7 +38,7 @@ export interface PresenceOptions {
    * Called when a peer is heard past the starting stage, so that frames can be addressed to that boot. A starting peer
    * may be a copy that is about to be rejected, and trusting its boot would lock out the real node.
    */
-  readonly onLife?: (nodeId: string, boot: number) => void;
+  readonly onPeerBoot?: (nodeId: string, boot: number) => void;
 }
 
 /** Node IDs, ascending. */
@@ -89,7 +89,7 @@ export class Presence {
     this.#options = options;
     this.#identity = options.identity;
     this.#log = rateLimited(options.log, options.clock, WARNINGS_PER_MINUTE);
-    options.hall.onWord((word) => this.#hear(word));
+    options.discovery.onMessage((word) => this.#hear(word));
     this.#beatNow();
   }
 
@@ -109,7 +109,7 @@ export class Presence {
   }
 
   /** Applies the change and announces it immediately. */
-  become(change: { readonly identity?: Identity; readonly stage?: Stage }): void {
+  update(change: { readonly identity?: Identity; readonly stage?: Stage }): void {
     this.#identity = change.identity ?? this.#identity;
     this.#stage = change.stage ?? this.#stage;
     this.#beatNow();
@@ -125,14 +125,14 @@ export class Presence {
   conflicts(): readonly string[] {
     const nowMs = this.#options.clock.monotonic();
     const messages = this.peers
-      .livesWithin(AGENT_SILENT_MS, nowMs)
+      .incarnationsWithin(AGENT_SILENT_MS, nowMs)
       .filter(({ here, heardMs }) => !here.isServer || nowMs - heardMs <= SERVER_SILENT_MS)
       .flatMap((peer) => judgeRunning(this.standing, peer)?.message ?? []);
     return [...new Set(messages)];
   }
 
   /** The recently heard running servers of this node's cluster. */
-  get fellowServers(): readonly Peer[] {
+  get peerServers(): readonly Peer[] {
     const { clusterUuid } = this.#identity;
     return this.peers
       .heardWithin(FELLOW_HEARD_MS, this.#options.clock.monotonic())
@@ -174,7 +174,7 @@ export class Presence {
   }
 
   #say(asks: boolean): void {
-    const { hall, isServer, knownLevel, life, expect, natsPeer, clock } = this.#options;
+    const { discovery, isServer, knownLevel, life, expect, natsPeer, clock } = this.#options;
     this.#answer?.cancel();
     this.#answer = undefined;
     const answers = [...this.#askers.values()];
@@ -203,7 +203,7 @@ export class Presence {
       ...(hadJobs === undefined ? {} : { hadJobs }),
     };
     this.#saidMs = clock.monotonic();
-    hall.say(encodeHere(here));
+    discovery.broadcast(encodeHere(here));
   }
 
   #nameOf(nodeId: string): string {
@@ -229,7 +229,7 @@ export class Presence {
     // Answer before recording the peer: the answer must contain the boot that was known before this message.
     if (this.#mustAnswer(peer)) this.#answerSoon(peer, nowMs);
     const known = this.peers.hear(peer);
-    if (here.stage !== 'starting') this.#options.onLife?.(from, fromBoot);
+    if (here.stage !== 'starting') this.#options.onPeerBoot?.(from, fromBoot);
     const isFellow = here.isServer && here.clusterUuid !== null && here.clusterUuid === this.#identity.clusterUuid;
     if (isFellow && here.stage === 'running') this.#options.heardBoots?.hear(from, fromBoot);
     if (this.#stage === 'running') this.#meet(known);

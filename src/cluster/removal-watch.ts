@@ -53,15 +53,15 @@ export function watchRemoval({ presence, clock, ownIndex, isNamed, onRemoved }: 
   /** Only the newest configuration counts: a server that replays the log passes through some from before it joined. */
   function isNamedByNewest(): boolean {
     const { nodeId } = presence.identity;
-    const { fellowServers } = presence;
+    const { peerServers } = presence;
     let newestIndex = ownIndex();
     let isMember = newestIndex === 0 || isNamed();
-    for (const { here } of fellowServers) {
+    for (const { here } of peerServers) {
       if (here.membershipIndex <= newestIndex) continue;
       newestIndex = here.membershipIndex;
       isMember = here.voters?.includes(nodeId) === true || here.learners.includes(nodeId);
     }
     // With no other server to confirm it, an old log proves nothing.
-    return isMember || fellowServers.length === 0;
+    return isMember || peerServers.length === 0;
   }
 }

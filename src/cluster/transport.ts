@@ -28,7 +28,7 @@ export interface Transport {
   /**
    * Records a boot that was learned elsewhere, so that frames to the node are no longer addressed to an earlier one.
    */
-  hearOf(nodeId: string, boot: number): void;
+  recordBoot(nodeId: string, boot: number): void;
   /** Sends to every subscribed node of the cluster, including the sender. */
   broadcast(channel: 'leader', body: Uint8Array): void;
   /** Sets the one listener for all channels. */

@@ -126,7 +126,7 @@ export interface Undelivered extends Failure {
 /** Delivers notifications. Every server has a notifier, but only the leader's is used. */
 export interface Messenger {
   /** Calls back with this server's subscriptions immediately, and again after each reload (SIGHUP). */
-  onWishes(tell: (wishes: readonly Wish[]) => void): void;
+  onSubscriptions(tell: (wishes: readonly Wish[]) => void): void;
   /**
    * Returns the receivers that were not reached. `only` restricts a retry to those that failed earlier; null sends to
    * all subscribers. Resolves within a minute and never rejects.

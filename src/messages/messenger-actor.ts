@@ -18,7 +18,7 @@ export type MessengerRef = ActorRef<MessengerMessage, MessengerAnswer>;
 
 /** A notifier that sends nothing. */
 export const SILENT: Messenger = {
-  onWishes: (tell) => tell([]),
+  onSubscriptions: (tell) => tell([]),
   send: () => Promise.resolve([]),
   process: () => Promise.resolve([]),
 };
@@ -33,7 +33,7 @@ class MessengerActor implements Actor<MessengerMessage, MessengerAnswer> {
 
   constructor(messenger: Messenger) {
     this.#messenger = messenger;
-    messenger.onWishes((wishes) => {
+    messenger.onSubscriptions((wishes) => {
       this.#wishes = wishes;
     });
   }

@@ -54,7 +54,7 @@ export interface Sent {
 /** All emails share a lane, since they go through one SMTP server. */
 const MAIL_LANE = '@';
 
-export class MessageSender implements Pick<Messenger, 'onWishes' | 'send'> {
+export class MessageSender implements Pick<Messenger, 'onSubscriptions' | 'send'> {
   readonly #options: MessengerOptions;
   readonly #lanes: Lanes;
   readonly #sendMail: SendMail;
@@ -79,7 +79,7 @@ export class MessageSender implements Pick<Messenger, 'onWishes' | 'send'> {
     for (const tell of this.#listeners) tell(wishes);
   }
 
-  onWishes(tell: (wishes: readonly Wish[]) => void): void {
+  onSubscriptions(tell: (wishes: readonly Wish[]) => void): void {
     this.#listeners.push(tell);
     tell(wishesOf(this.#post));
   }

@@ -5,7 +5,7 @@ import type { Message } from './message.ts';
 import { BY_MAIL, OWNER, type Readers, type Wish, wishesFor } from './wishes.ts';
 
 export interface Rule {
-  /** Labels that the job must have; see `Subscription`. */
+  /** Labels that the job must have; see `NotificationSubscription`. */
   readonly labels: Readonly<Record<string, string>>;
   /** Null selects each receiver's default event types. */
   readonly on: readonly Happening[] | null;

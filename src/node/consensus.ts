@@ -206,7 +206,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
             if (way.to === self.node) return executor.send(way.message);
             // It may have been started again while another server led, and never have said a word to this one.
             const boot = state.get<NodeRow>(keys.node(way.to))?.boot;
-            if (boot !== undefined) transport?.hearOf(way.to, boot);
+            if (boot !== undefined) transport?.recordBoot(way.to, boot);
             transport?.send(way.to, 'exec', encodeFrame(way.message), onUnheard);
           },
           toAllNodes: (message) => {

@@ -19,9 +19,9 @@ test('the log says what was asked of the servers, of which one, and by whom', ()
     askLeader: () => {},
   });
 
-  membership.carryOut({ type: 'configure', change: { type: 'remove', node: 'c' } }, () => {});
+  membership.execute({ type: 'configure', change: { type: 'remove', node: 'c' } }, () => {});
   const add = { type: 'add', node: 'd', becomesVoter: true, replaces: 'c' } as const;
-  membership.carryOut({ type: 'configure', change: add, name: 's4', by: { door: 'nats', name: 'ann' } }, () => {});
+  membership.execute({ type: 'configure', change: add, name: 's4', by: { door: 'nats', name: 'ann' } }, () => {});
 
   assert.deepEqual(lines, [
     ['a change of the servers is asked for: remove', { server: 'C' }],

@@ -95,11 +95,11 @@ class Visitor implements Hall {
     return this.#world.isHallOpen;
   }
 
-  say(body: Uint8Array): void {
+  broadcast(body: Uint8Array): void {
     if (this.#isInside && !this.isPaused) this.#carry({ from: this.guest.nodeId, fromBoot: this.#boot, body });
   }
 
-  onWord(listener: (word: Word) => void): void {
+  onMessage(listener: (word: Word) => void): void {
     this.#listener = listener;
   }
 
@@ -193,7 +193,7 @@ export class TestNode {
   readonly #world: World;
   readonly #wanted: NodeWanted;
   readonly #clock: VirtualClockView;
-  #hall: Visitor | undefined;
+  #discovery: Visitor | undefined;
   #life: Life = { isOver: false, abort: new AbortController() };
 
   constructor(world: World, wanted: NodeWanted) {
@@ -241,8 +241,8 @@ export class TestNode {
     this.#life.isOver = true;
     this.#clock.dropTimers();
     this.directory.crash();
-    this.#hall?.close().catch(() => {});
-    this.#hall = undefined;
+    this.#discovery?.close().catch(() => {});
+    this.#discovery = undefined;
   }
 
   /** Asks it to break off its start. */
@@ -258,7 +258,7 @@ export class TestNode {
 
   /** SIGSTOP and SIGCONT, as far as others notice. */
   setPaused(isPaused: boolean): void {
-    if (this.#hall !== undefined) this.#hall.isPaused = isPaused;
+    if (this.#discovery !== undefined) this.#discovery.isPaused = isPaused;
   }
 
   async #live(life: Life): Promise<Formed> {
@@ -267,10 +267,10 @@ export class TestNode {
     const mint = () => world.mint();
     const identity = await openIdentity(this.directory, { clusterName, nodeName: this.name, mint });
     assert(!life.isOver, 'a dead life goes on');
-    const hall = world.enter({ nodeId: identity.nodeId, name: this.name, isServer }, identity.boot);
-    this.#hall = hall;
+    const discovery = world.enter({ nodeId: identity.nodeId, name: this.name, isServer }, identity.boot);
+    this.#discovery = discovery;
     return formOrJoin({
-      hall,
+      discovery,
       identity,
       files: this.directory,
       isServer,

@@ -249,7 +249,7 @@ test('an agent notes other voters when it hears of them', async () => {
 
   const identity = joinCluster(directory, formed.identity, formed.formation.clusterUuid, voters);
   await world.advance(10);
-  formed.presence.become({ identity: await identity });
+  formed.presence.update({ identity: await identity });
   await world.until(() => agent?.formed?.presence.identity.voters?.length === 2, 12_000);
   const noted = agent?.formed?.presence.identity.voters;
   await world.advance(12_000);

@@ -38,8 +38,8 @@ export class Endpoint implements Transport {
     this.#network.send(seal(), to, channel, seal, tell);
   }
 
-  hearOf(nodeId: string, boot: number): void {
-    this.#frames.hearOf(nodeId, boot);
+  recordBoot(nodeId: string, boot: number): void {
+    this.#frames.recordBoot(nodeId, boot);
   }
 
   broadcast(channel: 'leader', body: Uint8Array): void {

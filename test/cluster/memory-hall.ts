@@ -34,12 +34,12 @@ export class MemoryHall implements Hall {
     return this.#isInside && this.#network.isUp();
   }
 
-  say(body: Uint8Array): void {
+  broadcast(body: Uint8Array): void {
     if (this.#isInside) this.#network.say(sealWord(this.#speaker, body));
   }
 
-  onWord(listener: (word: Word) => void): void {
-    assert(this.#listener === undefined, 'a hall has one listener');
+  onMessage(listener: (word: Word) => void): void {
+    assert(this.#listener === undefined, 'discovery has one listener');
     this.#listener = listener;
   }
 

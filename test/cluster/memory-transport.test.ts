@@ -174,19 +174,19 @@ test('a word in the hall passes verdicts and cuts like a frame, and dies with it
   const { clock, network } = setup({ judge: ({ channel }) => (channel === 'alive' ? [10] : []) });
   const heard: string[] = [];
   const [left, right, late] = [A, B, C].map((nodeId) => {
-    const hall = network.enterHall(nodeId, 1);
-    hall.onWord(({ from, body }) => {
+    const discovery = network.enterHall(nodeId, 1);
+    discovery.onMessage(({ from, body }) => {
       heard.push(`${clock.monotonic()} ${from[0]}>${nodeId[0]} ${new TextDecoder().decode(body)}`);
     });
-    return hall;
+    return discovery;
   });
   network.cut(A, B);
-  left?.say(say('one'));
+  left?.broadcast(say('one'));
   network.detach(C);
-  late?.say(say('from the dead'));
+  late?.broadcast(say('from the dead'));
   clock.advance(10);
 
-  right?.say(say('two'));
+  right?.broadcast(say('two'));
   clock.advance(10);
 
   assert.deepEqual(heard, ['0 a>a one', '10 b>b two', '20 b>a two']);

@@ -109,20 +109,21 @@ export class MemoryNetwork {
   enterHall(nodeId: string, boot: number, options: HallOptions = {}): Hall {
     assert(!this.#halls.has(nodeId), `node ${nodeId} is in the hall already`);
     const { isServer = true, name = nodeId, key = this.#key } = options;
-    const hall = new MemoryHall(
+    const discovery = new MemoryHall(
       { nodeId, boot, name, isServer, key },
       {
         say: (frame) => {
-          for (const [to, other] of this.#halls) if (hall.isHeardBy(other)) this.#send(hall, frame, to, 'alive');
+          for (const [to, other] of this.#halls)
+            if (discovery.isHeardBy(other)) this.#send(discovery, frame, to, 'alive');
         },
         isUp: () => !this.#isDown,
         leave: () => {
-          if (this.#halls.get(nodeId) === hall) this.#halls.delete(nodeId);
+          if (this.#halls.get(nodeId) === discovery) this.#halls.delete(nodeId);
         },
       },
     );
-    this.#halls.set(nodeId, hall);
-    return hall;
+    this.#halls.set(nodeId, discovery);
+    return discovery;
   }
 
   /** The node has crashed or left: what is on its way to it is lost, and it sends no more. */

@@ -13,12 +13,12 @@ test('agents of one nodeId hear each other, whatever their names: one was copied
       ['web', 'db'].map((name) => world.enter({ nodeId: A, boot: 1, name, isServer: false })),
     );
     let isHeard = false;
-    right?.onWord(() => {
+    right?.onMessage(() => {
       isHeard = true;
     });
     await world.settle();
 
-    left?.say(new Uint8Array(0));
+    left?.broadcast(new Uint8Array(0));
     await world.settle();
 
     assert.equal(isHeard, true);

@@ -38,14 +38,14 @@ function setup(isServer = true) {
   const said: (Here & { atMs: number })[] = [];
   const lives: [nodeId: string, boot: number][] = [];
   let listener: (word: Word) => void = () => {};
-  const hall: Hall = {
+  const discovery: Hall = {
     isOpen: true,
-    say(body) {
+    broadcast(body) {
       const here = decodeHere(body);
       assert(here !== undefined, 'says what others understand');
       said.push({ ...here, atMs: clock.monotonic() });
     },
-    onWord(wanted) {
+    onMessage(wanted) {
       listener = wanted;
     },
     close: () => Promise.resolve(),
@@ -61,7 +61,7 @@ function setup(isServer = true) {
     boot: 4,
   };
   const presence = new Presence({
-    hall,
+    discovery,
     identity,
     isServer,
     knownLevel: 2,
@@ -70,7 +70,7 @@ function setup(isServer = true) {
     log: silentLog,
     life: LIFE,
     onMustStop: () => assert.fail('must not stop'),
-    onLife: (nodeId, boot) => lives.push([nodeId, boot]),
+    onPeerBoot: (nodeId, boot) => lives.push([nodeId, boot]),
   });
   const hear = (here: Partial<Here>, from = OTHER, fromBoot = 1) =>
     listener({ from, fromBoot, body: encodeHere({ ...HERE, ...here }) });
@@ -95,7 +95,7 @@ test('a server that runs speaks every two seconds, an agent every five, and neit
     const { clock, said, presence } = setup(isServer);
     said.length = 0;
 
-    presence.become({ stage: 'running' });
+    presence.update({ stage: 'running' });
     clock.advance(10_000);
 
     assert.equal(said.length, words);
@@ -105,7 +105,7 @@ test('a server that runs speaks every two seconds, an agent every five, and neit
 
 test('who asks is answered at once, with the highest boot that was known before', () => {
   const { clock, said, presence, hear } = setup();
-  presence.become({ stage: 'running' });
+  presence.update({ stage: 'running' });
   hear({ stage: 'running', asks: false }, OTHER, 9);
   clock.advance(400);
   said.length = 0;
@@ -122,7 +122,7 @@ test('who asks is answered at once, with the highest boot that was known before'
 
 test('a herd that asks is answered in few words, each of a bounded size', () => {
   const { clock, said, presence, hear } = setup();
-  presence.become({ stage: 'running' });
+  presence.update({ stage: 'running' });
   said.length = 0;
 
   for (let round = 0; round < 4; round += 1) {
@@ -140,7 +140,7 @@ test('a server that speaks in an older boot, long after its last word in a newer
     [true, /must not vote/],
   ] as const) {
     const { clock, presence, hear } = setup(isServer);
-    presence.become({ stage: 'running' });
+    presence.update({ stage: 'running' });
     const there = { stage: 'running', asks: false, clusterUuid: CLUSTER } as const;
     hear(there, OTHER, 9);
     clock.advance(3_000);
@@ -159,7 +159,7 @@ test('a server that speaks in an older boot, long after its last word in a newer
 
 test('an agent that waits asks only when a server runs, until that has proven to live', () => {
   const { clock, said, presence, hear } = setup(false);
-  presence.become({ stage: 'forming' });
+  presence.update({ stage: 'forming' });
   const asked = (): boolean => {
     clock.advance(250);
     return said.at(-1)?.asks === true;
@@ -176,7 +176,7 @@ test('an agent that waits asks only when a server runs, until that has proven to
 
 test('an agent leaves answers to the servers, but to who has its name or its nodeId', () => {
   const { clock, said, presence, hear } = setup(false);
-  presence.become({ stage: 'running' });
+  presence.update({ stage: 'running' });
   clock.advance(100);
   said.length = 0;
 
@@ -215,7 +215,7 @@ test('its own word tells a node that the hall hears it, and an answer what other
   assert.equal(presence.echoMs, 70);
   assert.equal(presence.standing.knownBoot, 6);
   assert.deepEqual(
-    presence.peers.livesWithin(1_000, 70).map(({ nodeId, isProven }) => [nodeId, isProven]),
+    presence.peers.incarnationsWithin(1_000, 70).map(({ nodeId, isProven }) => [nodeId, isProven]),
     [[OTHER, true]],
   );
 });
@@ -235,7 +235,7 @@ test('after it is closed nothing is said or heard', () => {
 
   presence.close();
   hear({});
-  presence.become({ stage: 'running' });
+  presence.update({ stage: 'running' });
   clock.advance(10_000);
 
   assert.deepEqual(said, []);
@@ -244,7 +244,7 @@ test('after it is closed nothing is said or heard', () => {
 
 test('rubbish in the hall changes nothing', () => {
   const { clock, said, presence, hearBytes } = setup();
-  presence.become({ stage: 'running' });
+  presence.update({ stage: 'running' });
   said.length = 0;
 
   fc.assert(
@@ -258,7 +258,7 @@ test('rubbish in the hall changes nothing', () => {
   clock.advance(500);
 
   assert.deepEqual(said, []);
-  assert.deepEqual(presence.peers.livesWithin(1_000_000, 500), []);
+  assert.deepEqual(presence.peers.incarnationsWithin(1_000_000, 500), []);
 });
 
 test('a word with any one field spoilt is not understood', () => {
@@ -314,7 +314,7 @@ test('peers are remembered up to a bound; the one that was silent longest goes',
 
   assert.equal(peers.get(idOf(1)), undefined);
   assert.notEqual(peers.get(idOf(0)), undefined);
-  assert.equal(peers.livesWithin(1e9, 0).length, PEERS_MAX + STARTING_MAX);
+  assert.equal(peers.incarnationsWithin(1e9, 0).length, PEERS_MAX + STARTING_MAX);
 });
 
 test('a life that starts hides none that runs, and an older one comes too late', () => {
@@ -337,7 +337,7 @@ test('a life that starts hides none that runs, and an older one comes too late',
     [[2, true]],
   );
   assert.deepEqual(
-    peers.livesWithin(0, 0).map(({ boot }) => boot),
+    peers.incarnationsWithin(0, 0).map(({ boot }) => boot),
     [2, 3],
   );
   peers.hear(peer(3, 'running'));

@@ -15,17 +15,17 @@ const CLUSTER = 'c'.repeat(32);
 function setup(isNamed: boolean) {
   const clock = new VirtualClock();
   let hear: (word: Word) => void = () => {};
-  const hall: Hall = {
+  const discovery: Hall = {
     isOpen: true,
-    say: () => {},
-    onWord(listener) {
+    broadcast: () => {},
+    onMessage(listener) {
       hear = listener;
     },
     close: () => Promise.resolve(),
   };
   const identity = { clusterUuid: CLUSTER, voters: [OWN, OTHER], promise: null, clusterName: 'demo', nodeName: 's1' };
   const presence = new Presence({
-    hall,
+    discovery,
     identity: { ...identity, nodeId: OWN, hasLog: true, boot: 4 },
     isServer: true,
     knownLevel: 1,
@@ -35,7 +35,7 @@ function setup(isNamed: boolean) {
     life: 'a'.repeat(32),
     onMustStop: () => assert.fail('nobody replaces it'),
   });
-  presence.become({ stage: 'running' });
+  presence.update({ stage: 'running' });
   const removals: string[] = [];
   const isMember = watchRemoval({
     presence,

@@ -18,8 +18,8 @@ test('rubbish on every internal subject changes nothing, is counted, and stops n
     const [node, peer] = [await world.open({ nodeId: B, boot: 2 }), await world.open({ nodeId: A, boot: 1 })];
     node.onArrival(({ channel, body }) => void heard.push(`${channel} ${new TextDecoder().decode(body)}`));
     node.onUnreachable((nodeId) => void heard.push(`unreachable ${nodeId}`));
-    const hall = await world.enter({ nodeId: B, boot: 2 });
-    hall.onWord(({ body }) => void heard.push(`word ${new TextDecoder().decode(body)}`));
+    const discovery = await world.enter({ nodeId: B, boot: 2 });
+    discovery.onMessage(({ body }) => void heard.push(`word ${new TextDecoder().decode(body)}`));
     await world.settle();
 
     for (let round = 0; round < ROUNDS; round += 1) {
@@ -35,7 +35,7 @@ test('rubbish on every internal subject changes nothing, is counted, and stops n
     for (const channel of CHANNELS)
       if (channel !== 'alive' && channel !== 'leader') peer.send(B, channel, say(channel));
     peer.broadcast('leader', say('leader'));
-    hall.say(say('alive'));
+    discovery.broadcast(say('alive'));
     await world.settle();
     const words = CHANNELS.map((channel) => (channel === 'alive' ? 'word alive' : `${channel} ${channel}`));
     assert.deepEqual(heard.sort(), words.sort());

@@ -19,7 +19,7 @@ const WAIT = { timeout: 60_000 };
 const subjects = new Subjects('demo');
 const INTERNAL = [
   ...(['raft', 'bulk', 'exec', 'alive', 'leader', 'forward', 'report'] as const).map((one) => subjects.of(one, 'a1')),
-  subjects.hallOf({ nodeId: 'a1', name: 'agent', isServer: false }),
+  subjects.discoverySubjectOf({ nodeId: 'a1', name: 'agent', isServer: false }),
   `${subjects.unheard}.a.1`,
   '_INBOX.other.1',
   '$SYS.REQ.SERVER.PING',

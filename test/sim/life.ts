@@ -29,7 +29,7 @@ export class Life {
   /** Takes hints to raft. */
   hearHint: ((about: string) => boolean) | undefined;
   /** Another node runs in this boot, as the hall says. */
-  hearOf: ((nodeId: string, boot: number) => void) | undefined;
+  recordBoot: ((nodeId: string, boot: number) => void) | undefined;
   /** Ends the thread of consensus alone. */
   killThread: (() => void) | undefined;
   /** Tells its run host that the process is gone. */

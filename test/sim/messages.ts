@@ -48,7 +48,7 @@ export class Messages {
   /** Of one life of a node. `onPromise`: the world has to let microtasks run. */
   messenger(clock: Clock, onPromise: () => void): Messenger {
     return {
-      onWishes: (tell) => tell(this.#world.plan.isTold ? [WISH] : []),
+      onSubscriptions: (tell) => tell(this.#world.plan.isTold ? [WISH] : []),
       process: () => {
         onPromise();
         return Promise.resolve([]);

@@ -420,19 +420,19 @@ export class SimNode {
   }
 
   /** The hall says in which boot another node runs. */
-  hearOf({ id, running }: SimNode): void {
-    if (running !== undefined) this.#life?.hearOf?.(id, running.self.boot);
+  recordBoot({ id, running }: SimNode): void {
+    if (running !== undefined) this.#life?.recordBoot?.(id, running.self.boot);
   }
 
   #watch(life: Life, transport: Transport): Transport {
     const { onSend, onHint } = this.#world;
-    life.hearOf = (nodeId, boot) => transport.hearOf(nodeId, boot);
+    life.recordBoot = (nodeId, boot) => transport.recordBoot(nodeId, boot);
     return {
       send: (to, channel, body, onUnheard) => {
         onSend(this, to, channel, body);
         transport.send(to, channel, body, onUnheard);
       },
-      hearOf: (nodeId, boot) => transport.hearOf(nodeId, boot),
+      recordBoot: (nodeId, boot) => transport.recordBoot(nodeId, boot),
       broadcast: (channel, body) => transport.broadcast(channel, body),
       onArrival: (listener) => transport.onArrival(listener),
       onUnreachable: (listener) => {

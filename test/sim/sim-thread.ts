@@ -109,7 +109,7 @@ export class SharedTransport {
     });
     const shared = {
       send: transport.send.bind(transport),
-      hearOf: transport.hearOf.bind(transport),
+      recordBoot: transport.recordBoot.bind(transport),
       broadcast: transport.broadcast.bind(transport),
       close: () => transport.close(),
     };

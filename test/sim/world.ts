@@ -218,7 +218,7 @@ export class World {
     this.clock.after(HALL_MS, () => {
       for (const server of this.servers)
         for (const node of this.nodes)
-          if (node !== server && this.network.isReached(server.id, node.id)) node.hearOf(server);
+          if (node !== server && this.network.isReached(server.id, node.id)) node.recordBoot(server);
       this.#meet();
     });
   }

@@ -25,9 +25,9 @@ export function hallSuite(name: string, create: () => Promise<HallSubject>): voi
 
   describe(`${name}: words`, () => {
     check('a word of a server is heard by all, the speaker too, and never within say', async (world) => {
-      const [hall] = await world.enter({ nodeId: A, boot: 3 }, { nodeId: B, boot: 1 }, agent(C, 'c'));
+      const [discovery] = await world.enter({ nodeId: A, boot: 3 }, { nodeId: B, boot: 1 }, agent(C, 'c'));
 
-      hall.say(say('hello'));
+      discovery.broadcast(say('hello'));
       assert.deepEqual(world.heard, []);
       await world.settle();
 
@@ -35,9 +35,9 @@ export function hallSuite(name: string, create: () => Promise<HallSubject>): voi
     });
 
     check('a word of an agent is heard by servers, and of the agents by those of its name alone', async (world) => {
-      const [hall] = await world.enter(agent(A, 'web'), { nodeId: B, boot: 1 }, agent(C, 'db'), agent(D, 'web'));
+      const [discovery] = await world.enter(agent(A, 'web'), { nodeId: B, boot: 1 }, agent(C, 'db'), agent(D, 'web'));
 
-      hall.say(say('hello'));
+      discovery.broadcast(say('hello'));
       await world.settle();
 
       // Once or more, and never by c.
@@ -45,20 +45,20 @@ export function hallSuite(name: string, create: () => Promise<HallSubject>): voi
     });
 
     check('words are heard before a cluster has a uuid, and across clusters of one name and key', async (world) => {
-      const [hall] = await world.enter(
+      const [discovery] = await world.enter(
         { nodeId: A, boot: 1, cluster: '1'.repeat(32) },
         { nodeId: B, boot: 1, cluster: '2'.repeat(32) },
       );
 
-      hall.say(say('I am of cluster 1'));
+      discovery.broadcast(say('I am of cluster 1'));
       await world.settle();
 
       assert.deepEqual(world.heard.sort(), ['a1>a I am of cluster 1', 'a1>b I am of cluster 1']);
     });
 
     check('words of earlier lives are heard too: that is how a clone is noticed', async (world) => {
-      const [, hall] = await world.enter({ nodeId: A, boot: 1 }, { nodeId: B, boot: 7 });
-      hall.say(say('seven'));
+      const [, discovery] = await world.enter({ nodeId: A, boot: 1 }, { nodeId: B, boot: 7 });
+      discovery.broadcast(say('seven'));
       await world.settle();
 
       await world.subject.inject('alive', NOBODY, seal({ from: B, fromBoot: 6, body: say('six') }));
@@ -68,8 +68,8 @@ export function hallSuite(name: string, create: () => Promise<HallSubject>): voi
     });
 
     check('words are not counted: a copy of a directory counts as its original does, and is heard', async (world) => {
-      const [hall] = await world.enter({ nodeId: A, boot: 3 });
-      hall.say(say('the original'));
+      const [discovery] = await world.enter({ nodeId: A, boot: 3 });
+      discovery.broadcast(say('the original'));
       await world.settle();
 
       for (const count of [0, 0, 1, 1]) {
@@ -81,17 +81,17 @@ export function hallSuite(name: string, create: () => Promise<HallSubject>): voi
     });
 
     check('a hall has one listener', async (world) => {
-      const [hall] = await world.enter({ nodeId: A, boot: 1 });
+      const [discovery] = await world.enter({ nodeId: A, boot: 1 });
 
-      assert.throws(() => hall.onWord(() => {}), /one listener/);
+      assert.throws(() => discovery.onMessage(() => {}), /one listener/);
     });
 
     check('who has left hears nothing and is not heard', async (world) => {
       const [left, right] = await world.enter({ nodeId: A, boot: 1 }, { nodeId: B, boot: 1 });
       await right.close();
 
-      right.say(say('from outside'));
-      left.say(say('inside'));
+      right.broadcast(say('from outside'));
+      left.broadcast(say('inside'));
       await world.settle();
 
       assert.deepEqual(world.heard, ['a1>a inside']);
@@ -101,15 +101,15 @@ export function hallSuite(name: string, create: () => Promise<HallSubject>): voi
 
   describe(`${name}: a hall that is away`, () => {
     check('it says so; nothing that is said meanwhile is ever heard; later words are, once', async (world) => {
-      const [hall] = await world.enter({ nodeId: A, boot: 1 }, { nodeId: B, boot: 1 });
-      assert.equal(hall.isOpen, true);
+      const [discovery] = await world.enter({ nodeId: A, boot: 1 }, { nodeId: B, boot: 1 });
+      assert.equal(discovery.isOpen, true);
       await world.subject.takeDown();
-      assert.equal(hall.isOpen, false);
-      hall.say(say('lost'));
+      assert.equal(discovery.isOpen, false);
+      discovery.broadcast(say('lost'));
       await world.subject.bringUp();
-      assert.equal(hall.isOpen, true);
+      assert.equal(discovery.isOpen, true);
 
-      hall.say(say('back'));
+      discovery.broadcast(say('back'));
       await world.settle();
 
       assert.deepEqual(world.heard.sort(), ['a1>a back', 'a1>b back']);
@@ -129,14 +129,14 @@ export function hallSuite(name: string, create: () => Promise<HallSubject>): voi
     ];
     for (const { title, reason, frame } of STRANGE) {
       check(`refused as ${reason}, counted and not answered: ${title}`, async (world) => {
-        const [hall] = await world.enter({ nodeId: A, boot: 1 });
+        const [discovery] = await world.enter({ nodeId: A, boot: 1 });
 
         await world.subject.inject('alive', NOBODY, frame());
         await world.settle();
         assert.deepEqual(world.heard, []);
         assert.deepEqual(world.subject.refused(), { [reason]: 1 });
 
-        hall.say(say('well'));
+        discovery.broadcast(say('well'));
         await world.settle();
         assert.deepEqual(world.heard, ['a1>a well']);
       });
@@ -159,11 +159,11 @@ class World {
   ): Promise<{ -readonly [Place in keyof Lives]: Hall }> {
     const halls: Hall[] = [];
     for (const life of lives) {
-      const hall = await this.subject.enter(life);
-      hall.onWord(({ from, fromBoot, body }) => {
+      const discovery = await this.subject.enter(life);
+      discovery.onMessage(({ from, fromBoot, body }) => {
         this.heard.push(`${from[0]}${fromBoot}>${life.nodeId[0]} ${new TextDecoder().decode(body)}`);
       });
-      halls.push(hall);
+      halls.push(discovery);
     }
     await this.settle();
     return halls as { -readonly [Place in keyof Lives]: Hall };

@@ -253,7 +253,7 @@ export function transportSuite(name: string, create: () => Promise<TransportSubj
       await world.subject.crash(B);
       await world.live({ nodeId: B, boot: 2 });
 
-      left.hearOf(B, 2);
+      left.recordBoot(B, 2);
       left.send(B, 'raft', say('for boot 2'));
       await world.settle();
 

@@ -93,14 +93,14 @@ export async function joinAsMember(joining: Joining): Promise<Member | null> {
       onFresh(directory);
       if (isServer && settings.join.length > 0) joined = new JoinedServers(settings, secrets.nats);
     }
-    const hall = openNatsHall({
+    const discovery = openNatsHall({
       ...surroundings,
       speaker: { nodeId: opened.nodeId, boot: opened.boot, name: opened.nodeName, isServer, ...keys },
       clusterName: settings.cluster,
       connection,
     });
     const { identity, formation, presence } = await formOrJoin({
-      hall,
+      discovery,
       identity: opened,
       files: disk,
       isServer,
@@ -118,17 +118,17 @@ export async function joinAsMember(joining: Joining): Promise<Member | null> {
       onMustStop: (error) => onStopProcess(error, 'presence'),
       // Called only for incarnations that completed start-up, so that a rejected duplicate cannot fence off the running
       // node.
-      onLife: (nodeId, boot) => void boots.hear(nodeId, boot),
+      onPeerBoot: (nodeId, boot) => void boots.hear(nodeId, boot),
     });
     endMoving();
     joined?.close();
     const endLearning = peers === null ? () => {} : learnPeers(peers, presence, clock);
-    const endClockWatch = watchClock({ servers: () => presence.fellowServers, clock, log });
+    const endClockWatch = watchClock({ servers: () => presence.peerServers, clock, log });
     const close = async () => {
       endLearning();
       endClockWatch();
       presence.close();
-      await hall.close();
+      await discovery.close();
       await connection.close();
     };
     return { directory, disk, identity, formation, presence, way, connection, natsHealth, boots, close };
@@ -148,7 +148,7 @@ export async function joinAsMember(joining: Joining): Promise<Member | null> {
  */
 function learnPeers(peers: NatsPeers, presence: Presence, clock: SystemClock): () => void {
   const look = (): void => {
-    const fellows = presence.fellowServers;
+    const fellows = presence.peerServers;
     // Use the newest membership that any server reports.
     const [newest] = [...fellows].sort((left, right) => right.here.membershipIndex - left.here.membershipIndex);
     const { voters = null, learners = [] } = newest?.here ?? {};

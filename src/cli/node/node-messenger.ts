@@ -47,7 +47,7 @@ export function startMessenger({ renewal, nodeName, cluster, address, zones, log
         post: sendPost,
       });
       return {
-        onWishes: (tell) => sender.onWishes(tell),
+        onSubscriptions: (tell) => sender.onSubscriptions(tell),
         send: (message, only) => sender.send(message, only),
         process: (output, only) => processing.process(output, only),
       };
