@@ -20,7 +20,7 @@ export function describeForeign(text: string): string | undefined {
 export function describePacked(bytes: Uint8Array): string | undefined {
   const begin = Buffer.from(bytes.subarray(0, 6)).toString('hex');
   const format = PACKED.find(([magic]) => magic.test(begin));
-  return format && `is packed by ${format[1]}: unpack it first, as ${format[2]} does`;
+  return format && `is compressed with ${format[1]}: unpack it first with ${format[2]}`;
 }
 
 const PACKED: readonly (readonly [magic: RegExp, format: string, tool: string])[] = [

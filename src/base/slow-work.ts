@@ -17,7 +17,7 @@ export async function tellingSlow<Value>(
   const later = () =>
     clock.after(SLOW_MS, () => {
       const seconds = Math.round((clock.monotonic() - beganMs) / 1_000);
-      log.warn(`the start is slow: the node has waited ${seconds} s for ${what}, and goes on`);
+      log.warn(`start-up is slow: still waiting for ${what} after ${seconds} s`);
       timer = later();
     });
   let timer = later();

@@ -147,7 +147,7 @@ class Server {
         this.#hasWarned = false;
         return this.#use(address, family);
       }
-      if (!this.#hasWarned) log.warn(`StatsD gets no metrics: ${host} cannot be resolved: ${messageOf(error)}`);
+      if (!this.#hasWarned) log.warn(`cannot send metrics to StatsD: ${host} cannot be resolved: ${messageOf(error)}`);
       this.#hasWarned = true;
     });
   }

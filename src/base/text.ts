@@ -41,7 +41,7 @@ export function parseJsonText(text: string, what: string, before = ''): unknown 
 function slipAt(text: string, position: number): string {
   const next = text[position] ?? '';
   if (/[}\]]/.test(next) && text.slice(0, position).trimEnd().endsWith(',')) return '; remove the comma before it';
-  if (next === "'") return '; JSON wants double quotes';
+  if (next === "'") return '; JSON requires double quotes';
   return next === '/' ? '; JSON has no comments' : '';
 }
 

@@ -57,13 +57,15 @@ export class Autopilot {
     const seconds = Math.round(gone.silentMs / 1_000);
     const server = nameOf(gone.node);
     if (gone.type === 'keep') {
-      return this.#log.warn(`server ${server} is gone and is not removed: ${gone.why}`, { seconds });
+      return this.#log.warn(`server ${server} is unreachable but was not removed: ${gone.why}`, { seconds });
     }
     membership.execute({ type: 'configure', change: { type: 'remove', node: gone.node } }, (answer) => {
       if (answer.type === 'failed') {
-        return this.#log.warn(`server ${server} is gone and could not be removed: ${answer.message}`, { seconds });
+        return this.#log.warn(`server ${server} is unreachable and could not be removed: ${answer.message}`, {
+          seconds,
+        });
       }
-      log.warn('a server that was gone is removed from the cluster', { server, seconds });
+      log.warn('removed an unreachable server from the cluster', { server, seconds });
       metrics.count('carillon_servers_removed_total', {});
     });
   }

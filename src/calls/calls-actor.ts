@@ -199,7 +199,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
       this.#clients += 1;
       return true;
     }
-    const message = `${CLIENTS_MAX} calls wait on this server: try again later`;
+    const message = `${CLIENTS_MAX} requests are pending on this server: try again later`;
     reply({ type: 'failed', code: 'overloaded', message });
     return false;
   }
@@ -245,7 +245,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
       this.#finishEarly();
       this.#lookBy(this.#nextEarlyMs);
     } else if (answer.type === 'refused' && answer.code === 'overloaded' && !mayBeDone(pending)) {
-      const message = 'the log is full of proposals that are not committed yet: try again later';
+      const message = 'too many writes are waiting to be committed: try again later';
       this.#finish(pending, { type: 'failed', code: 'overloaded', message });
     } else {
       pending.sendAtMs = this.#context.clock.monotonic() + LATER_MS;
@@ -397,7 +397,7 @@ const REUSED: Result = {
 const NOT_CARRIED_OUT: SubmitAnswer = {
   type: 'failed',
   code: 'no-leader',
-  message: 'no server leads at the moment: the call was not carried out, try again in a few seconds',
+  message: 'the cluster has no leader, so the request was not executed: try again in a few seconds',
 };
 
 const CATCHING_UP: SubmitAnswer = {
@@ -409,5 +409,5 @@ const CATCHING_UP: SubmitAnswer = {
 const NOT_ANSWERED: SubmitAnswer = {
   type: 'failed',
   code: 'outcome-unknown',
-  message: 'the call was handed on and not answered: repeat it with the same request id to learn its outcome',
+  message: 'the leader did not respond in time: retry with the same request id to learn the outcome',
 };

@@ -98,7 +98,7 @@ export class MembershipRequests {
     const verdict = judgeChange(status, node, change, nameOf);
     if (!verdict.isSafe) return end(conflict(verdict.message));
     const replaces = change.type === 'add' && change.replaces !== null ? { replaces: nameOf(change.replaces) } : {};
-    log.info(`a change of the servers is asked for: ${change.type}`, {
+    log.info(`membership change requested: ${change.type}`, {
       server: name ?? nameOf(change.node),
       ...replaces,
       ...(by === undefined ? {} : { by: callerText(by) }),
@@ -131,11 +131,11 @@ export class MembershipRequests {
       if (answer?.type !== 'transferred') return end(UNKNOWN);
       const { leader } = answer;
       if (leader === null || leader === node) {
-        const why = 'no other server took over within an election timeout, so this one goes on';
-        return end(conflict(`${why}: is the other one up and level?`));
+        const why = 'no other server took over within an election timeout, so the leader is unchanged';
+        return end(conflict(`${why}: check that the target is running and has caught up`));
       }
       if (to === null || to === leader) return this.#look(UNKNOWN, end, (found) => this.#tell(found, end));
-      end(conflict(`${nameOf(leader)} leads now, and not the server that was asked for: try again`));
+      end(conflict(`${nameOf(leader)} became the leader instead of the requested server: try again`));
     });
   }
 
@@ -170,11 +170,11 @@ function conflict(message: string): MembershipAnswer {
 export const NO_LEADER: MembershipAnswer = {
   type: 'failed',
   code: 'no-leader',
-  message: 'no server leads at the moment: nothing was changed, try again in a few seconds',
+  message: 'the cluster has no leader, so nothing was changed: try again in a few seconds',
 };
 
 export const UNKNOWN: MembershipAnswer = {
   type: 'failed',
   code: 'outcome-unknown',
-  message: 'the change was not confirmed in time: `carillon cluster status` says what has become of it',
+  message: 'the change was not confirmed in time: check its outcome with `carillon cluster status`',
 };

@@ -24,8 +24,8 @@ export function judgeChange(
   if (alive.length >= needed) return SAFE;
   const missing = rest.filter((voter) => !alive.includes(voter)).map(nameOf);
   return unsafe(
-    `without ${nameOf(change.node)} the cluster could not decide: ${rest.length} would vote, ${needed} are needed, and ` +
-      `${missing.join(', ')} cannot be reached. Start ${missing.length === 1 ? 'that one' : 'those'} first`,
+    `removing ${nameOf(change.node)} would lose quorum: ${needed} of the ${rest.length} remaining voters are required, and ` +
+      `${missing.join(', ')} cannot be reached. Start ${missing.length === 1 ? 'it' : 'them'} first`,
   );
 }
 
@@ -34,8 +34,8 @@ export function judgeTransfer(status: RaftStatus, to: string, nameOf: (node: str
   const { configuration, peers } = status;
   if (!configuration.voters.includes(to)) return unsafe(`${nameOf(to)} does not vote, so it cannot lead`);
   const peer = peers.find(({ node }) => node === to);
-  if (peer?.isActive !== true) return unsafe(`${nameOf(to)} is not heard by the leader: start it first`);
-  return peer.isWounded ? unsafe(`${nameOf(to)} has to heal first: its log had lost entries`) : SAFE;
+  if (peer?.isActive !== true) return unsafe(`${nameOf(to)} is unreachable from the leader: start it first`);
+  return peer.isWounded ? unsafe(`${nameOf(to)} is still recovering lost log entries, so it cannot lead yet`) : SAFE;
 }
 
 /** Tracks how long each server has been unreachable from the current leader. */
@@ -89,11 +89,11 @@ export function chooseGone(
   if (longest === undefined) return { type: 'none' };
   const rest = configuration.voters.filter((voter) => voter !== longest.node);
   if (rest.length < VOTERS_LEFT_MIN) {
-    return { type: 'keep', ...longest, why: `only ${rest.length} servers would vote without it: replace it` };
+    return { type: 'keep', ...longest, why: `only ${rest.length} voters would remain: replace it` };
   }
   // Do not remove a voter while another is unhealthy, or the cluster could shrink step by step to an arbitrary rest.
   if (!rest.every((voter) => isWell(status, own, voter))) {
-    return { type: 'keep', ...longest, why: 'not all other servers are well' };
+    return { type: 'keep', ...longest, why: 'not all other servers are healthy' };
   }
   return { type: 'remove', ...longest };
 }

@@ -92,7 +92,7 @@ export function decideAgent(
   if (first === undefined) {
     const heard = listOf(peers.filter(isServer));
     const advice = heard === 'none' ? `. ${NO_SERVERS}` : '';
-    return wait(`waits for the servers of cluster ${clusterName}; heard so far: ${heard}${advice}`);
+    return wait(`waiting for the servers of cluster ${clusterName}; found so far: ${heard}${advice}`);
   }
   if (second === undefined) return { type: 'join', clusterUuid: first.clusterUuid, voters: first.voters };
   return help(
@@ -103,7 +103,7 @@ export function decideAgent(
 
 /** Servers with another cluster name and `carillon dev` nodes are invisible, so the hint lists all causes. */
 const NO_SERVERS =
-  'Do they run, and with the same --cluster and --nats-url? A node of `carillon dev` takes no agents: start a `carillon server`';
+  'Check that they are running with the same --cluster and --nats-url. A `carillon dev` node accepts no agents: start a `carillon server`';
 
 /**
  * Returns the other servers that want to found a cluster, by ascending ID, including those that may still be rejected.
@@ -148,21 +148,21 @@ function meetCluster(view: FormationView): Decision | undefined {
   if (foreign === undefined) return undefined;
   if (foreign.peer.isProven && promise !== null) return { type: 'refuse', refusal: boundElsewhere(view, foreign) };
   if (foreign.peer.isProven) return help(waitsToBeAdded(view, foreign));
-  return wait(`hears server ${describePeer(foreign.peer)} of a cluster ${view.clusterName}, and asks it`);
+  return wait(`found server ${describePeer(foreign.peer)} of cluster ${view.clusterName}; waiting for its reply`);
 }
 
 /** A starting member may be about to announce its cluster, so do not found another one until it runs or is rejected. */
 function awaitMember({ peers, clusterName }: FormationView): Decision | undefined {
   const member = peers.find(({ here }) => here.isServer && here.clusterUuid !== null);
-  return member && wait(`server ${describePeer(member)} of a cluster ${clusterName} starts, and is waited for`);
+  return member && wait(`waiting for server ${describePeer(member)} of cluster ${clusterName} to start`);
 }
 
 /** A promise is binding: its proposer may still found that cluster and rely on this server. */
 function boundElsewhere({ directory, clusterName, promise }: FormationView, cluster: Cluster): Refusal {
   const what =
     promise?.clusterUuid === cluster.clusterUuid
-      ? `${directory} had promised to found it, and was removed before it joined`
-      : `${directory} has promised to found another one`;
+      ? `${directory} belongs to a founding server that was removed before it joined`
+      : `${directory} is committed to forming a different cluster`;
   return {
     code: 'foreign-directory',
     message:
@@ -177,12 +177,12 @@ function waitsToBeAdded(view: FormationView, cluster: Cluster): string {
   const exists = `cluster ${clusterName} exists (${describeServers(cluster, names)})`;
   if (names.includes(name)) {
     return (
-      `${exists}. Its server ${name} had another data directory than ${directory}: start with that one or, if it is ` +
+      `${exists}. Its server ${name} used a different data directory than ${directory}: start with that directory or, if it is ` +
       `lost, run: carillon cluster replace ${name}`
     );
   }
   const lost = names.includes(undefined)
-    ? '. If it is the one that was not heard, start it with the data directory and the name that it had. Else'
+    ? '. If this is the unreachable server, start it with its original data directory and name. Otherwise'
     : ':';
   return `${exists} and does not know this server${lost} ask one of its servers to add it: carillon cluster add ${name}`;
 }
@@ -200,7 +200,7 @@ function namesOf({ clusterUuid, voters, peer }: Cluster, peers: readonly Peer[] 
 function describeServers({ voters }: Cluster, names: readonly (string | undefined)[]): string {
   const known = names.filter((name) => name !== undefined).sort();
   const unknown = voters.filter((_, at) => names[at] === undefined);
-  const shown = [...known, ...unknown.map((nodeId) => `one that was not heard (${nodeId.slice(0, 8)})`)];
+  const shown = [...known, ...unknown.map((nodeId) => `an unreachable server (${nodeId.slice(0, 8)})`)];
   return `${countOf(voters.length)}: ${shown.join(', ')}`;
 }
 
@@ -234,10 +234,11 @@ function leadProposal(view: FormationView, promise: GenesisPromise): Decision {
   });
   if (missing.length === 0) return { type: 'join', clusterUuid, voters };
   const again = considerProposing(view);
-  if (again.type === 'wait') return again.needsHelp ? again : wait(`proposes a cluster; waits for ${nameAll(missing)}`);
+  if (again.type === 'wait')
+    return again.needsHelp ? again : wait(`proposed a cluster; waiting for ${nameAll(missing)}`);
   // If the voters are unchanged, keep the proposal and wait.
   const isSame = again.type === 'propose' && again.voters.join() === voters.join();
-  return isSame ? wait(`proposes a cluster; waits for the promise of ${nameAll(missing)}`) : again;
+  return isSame ? wait(`proposed a cluster; waiting for ${nameAll(missing)} to accept`) : again;
 
   function nameAll(nodeIds: readonly string[]): string {
     return nodeIds.map((nodeId) => describeId(view, nodeId)).join(', ');
@@ -251,51 +252,51 @@ function awaitProposer(view: FormationView, { proposer }: GenesisPromise): Decis
   const who = `server ${describeId(view, proposer)}`;
   if (silentMs >= MISSING_MS) {
     return help(
-      `${who}, to which this one has promised to found a cluster, is missing since ${Math.round(silentMs / 1_000)} s: ` +
-        `start it. If its disk is lost, empty ${directory} (no cluster has used it) and start again, to begin anew`,
+      `${who}, whose cluster proposal this server accepted, has been unreachable for ${Math.round(silentMs / 1_000)} s: ` +
+        `start it. If its disk is lost, empty ${directory} (no cluster has used it) and restart this server`,
     );
   }
-  return wait(`has promised to found a cluster with ${who}, and waits for it`);
+  return wait(`accepted the cluster proposal of ${who}; waiting for it`);
 }
 
 function considerProposing(view: FormationView): Decision {
   const { nodeId, name, clusterName, expect, peers, settledMs, meeting } = view;
   if (expect === null)
-    return wait(`waits for a cluster ${clusterName} that takes it; to found one, start with --bootstrap-expect`);
+    return wait(`waiting to be added to cluster ${clusterName}; to form a new cluster, start with --bootstrap-expect`);
   const others = freshServers(peers);
   const count = others.length + 1;
   const names = [name, ...others.map(({ here }) => here.name)].sort().join(', ');
   const differing = others.filter(({ here }) => here.expect !== expect);
   if (differing.length > 0) {
-    const theirs = differing.map(({ here }) => `${here.name} ${here.expect ?? 'nothing'}`).join(', ');
-    return help(`--bootstrap-expect differs: ${name} says ${expect}, ${theirs}; start all with one number`);
+    const theirs = differing.map(({ here }) => `${here.name} has ${here.expect ?? 'none'}`).join(', ');
+    return help(`--bootstrap-expect differs: ${name} has ${expect}, ${theirs}; start all servers with the same value`);
   }
   if (count > expect) {
-    const wants = `--bootstrap-expect says ${expect}: stop ${count - expect} of them or start all with ${count}`;
-    return help(`${countOf(count)} wait (${names}), ${wants}`);
+    const wants = `but --bootstrap-expect is ${expect}: stop ${count - expect} of them or start all with ${count}`;
+    return help(`found ${countOf(count)} (${names}), ${wants}`);
   }
   const trouble = meeting?.trouble ?? '';
   if (count < expect) {
-    const message = `${count} of ${expect} servers of cluster ${clusterName} wait (${names})`;
+    const message = `waiting to form cluster ${clusterName}: found ${count} of ${expect} servers (${names})`;
     return trouble === '' ? wait(message) : help(`${message}; ${trouble}`);
   }
   if (meeting !== undefined && ![name, ...others.map(({ here }) => here.name)].some((one) => meeting.names.has(one))) {
-    const where = `a server at ${meeting.addresses.join(' or ')}, without which no cluster forms`;
-    return help(`waits for ${where}${trouble === '' ? '' : `; ${trouble}`}`);
+    const where = `a server at ${meeting.addresses.join(' or ')}, which is required to form the cluster`;
+    return help(`waiting for ${where}${trouble === '' ? '' : `; ${trouble}`}`);
   }
   const voters = [nodeId, ...others.map((peer) => peer.nodeId)].sort();
   const bound = others.find(({ here }) => here.promise !== null && !voters.includes(here.promise.proposer));
   if (bound?.here.promise) {
     const to = describeId(view, bound.here.promise.proposer);
     return help(
-      `server ${describePeer(bound)} has promised to found a cluster with ${to}, which is not heard: ` +
-        `start that one or, if its disk is lost, empty the directory of ${bound.here.name}`,
+      `server ${describePeer(bound)} accepted the cluster proposal of ${to}, which is unreachable: ` +
+        `start that server or, if its disk is lost, empty the directory of ${bound.here.name}`,
     );
   }
   const isSettled = settledMs >= (expect > 1 ? SETTLE_MS : meeting === undefined ? 0 : ALONE_MS);
   const areAllForming = others.every(({ here }) => here.stage === 'forming');
   if (voters[0] !== nodeId || !isSettled || !areAllForming) {
-    return wait(`all of ${countOf(count)} are here (${names}): the cluster forms now`);
+    return wait(`found ${countOf(count)} (${names}): forming the cluster`);
   }
   return { type: 'propose', voters };
 }

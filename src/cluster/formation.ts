@@ -139,7 +139,7 @@ async function listen(options: FormationOptions, presence: Presence): Promise<vo
     if (openSinceMs === undefined) {
       if (nowMs - sinceMs >= CONNECT_MS) waiting.report(noHall(options), true);
     } else if (nowMs - openSinceMs >= SAY_AGAIN_MS)
-      waiting.report(`hears nothing by NATS at ${natsAddress}, not even itself`, true);
+      waiting.report(`no messages arrive from NATS at ${natsAddress}, not even this node's own`, true);
     await pause(options);
   }
 }
@@ -152,7 +152,9 @@ async function follow({ isServer, files, log }: FormationOptions, presence: Pres
     ? undefined
     : heard.find(({ isProven, here }) => isProven && here.stage === 'running' && isSuccessor(identity, here));
   if (peer === undefined) return;
-  log.info('the cluster was recovered from one of its servers, and this agent follows', { peer: peer.here.name });
+  log.info('the cluster was recovered from one of its servers; joining the recovered cluster', {
+    peer: peer.here.name,
+  });
   const { clusterUuid, voters } = peer.here;
   const formerUuids = [identity.clusterUuid ?? '', ...(identity.formerUuids ?? [])].slice(0, FORMER_MAX);
   presence.update({ identity: await saveIdentity(files, { ...identity, clusterUuid, formerUuids, voters }) });
@@ -224,13 +226,13 @@ function act(
   switch (decision.type) {
     case 'propose': {
       const { voters } = decision;
-      log.info(`proposes a cluster of ${voters.length}`);
+      log.info(`proposing a cluster of size ${voters.length}`);
       return keepPromise(files, identity, { clusterUuid: mint(), voters, proposer: identity.nodeId });
     }
     case 'promise':
       return keepPromise(files, identity, decision.promise);
     case 'join':
-      log.info(`joins cluster ${identity.clusterName} (${decision.clusterUuid})`);
+      log.info(`joining cluster ${identity.clusterName} (${decision.clusterUuid})`);
       // Write `hadJobs` together with the uuid, so that an empty cluster is known to be empty after any restart.
       return joinCluster(
         files,
@@ -254,7 +256,7 @@ async function pause({ clock, signal }: FormationOptions): Promise<void> {
 function noHall({ natsAddress, natsProblem }: FormationOptions): string {
   const problem = natsProblem?.();
   const why = problem === undefined ? '' : `: ${problem}`;
-  return `NATS at ${natsAddress} is not reachable; waits for it${why}`;
+  return `NATS at ${natsAddress} is not reachable; retrying${why}`;
 }
 
 function once(run: (error: unknown) => void): (error: unknown) => void {

@@ -93,7 +93,7 @@ export class NatsConnection {
     this.#log.info('reconnecting to NATS: the other nodes may be reachable through another NATS server', { server });
     this.#move = this.#options.clock.after(MOVE_MS, () => {
       this.#move = undefined;
-      this.#log.warn('NATS is away', { server });
+      this.#log.warn('disconnected from NATS', { server });
       if (this.#problem === null) this.#setProblem(`the connection to ${server} could not be opened again`);
     });
     void this.#client?.reconnect();
@@ -114,7 +114,7 @@ export class NatsConnection {
     if (payload.byteLength > info.max_payload)
       return this.#dropOversized(subject, payload.byteLength, info.max_payload);
     if (!this.#window.take(payload.byteLength)) {
-      this.#log.warn('NATS does not read: frames are dropped', { subject });
+      this.#log.warn('NATS is not reading from the connection: dropping frames', { subject });
       return this.#drop('congested');
     }
     client.publish(subject, payload, reply === undefined ? undefined : { reply });
@@ -134,7 +134,8 @@ export class NatsConnection {
 
   /** Resolves once the server has read everything published so far, and its earlier messages have arrived. */
   flush(): Promise<void> {
-    if (this.#client === undefined || this.#status === 'away') return Promise.reject(new Error('NATS is away'));
+    if (this.#client === undefined || this.#status === 'away')
+      return Promise.reject(new Error('not connected to NATS'));
     return this.#client.flush();
   }
 
@@ -175,7 +176,7 @@ export class NatsConnection {
     this.#client = client;
     for (const interest of this.#interests) interest.attach(client);
     void this.#watch(client);
-    this.#connected(client, 'NATS is there');
+    this.#connected(client, 'connected to NATS');
   }
 
   #failed(error: unknown): void {
@@ -201,20 +202,20 @@ export class NatsConnection {
     switch (status.type) {
       case 'disconnect':
         if (this.#move === undefined) {
-          if (this.#status === 'connected') this.#log.warn('NATS is away', { server: status.server });
+          if (this.#status === 'connected') this.#log.warn('disconnected from NATS', { server: status.server });
           this.#setProblem(`the connection to ${status.server} broke`);
         }
         this.#setStatus('away');
         return;
       case 'reconnect':
-        return this.#connected(client, this.#move === undefined ? 'NATS is back' : 'reconnected to NATS');
+        return this.#connected(client, 'reconnected to NATS');
       case 'error': {
         const { error } = status;
-        const message = error instanceof PermissionViolationError ? 'NATS permits it not' : 'NATS reports an error';
+        const message = error instanceof PermissionViolationError ? 'NATS denied permission' : 'NATS reports an error';
         return this.#log.warn(message, { error: error.message });
       }
       case 'staleConnection':
-        return this.#log.warn('NATS does not answer pings, or takes the credentials no longer');
+        return this.#log.warn('NATS does not answer pings, or no longer accepts the credentials');
       case 'ldm':
         return this.#log.info('this NATS server is about to stop', { server: status.server });
       default:
@@ -279,7 +280,7 @@ export class NatsConnection {
 
   #dropOversized(subject: string, bytes: number, bytesMax: number): void {
     this.#options.metrics.count('carillon_oversized_frames_total');
-    this.#log.warn('a frame is larger than NATS carries: raise max_payload of the nats-server and start it again', {
+    this.#log.warn('a frame exceeds the NATS payload limit: raise max_payload and restart nats-server', {
       subject,
       bytes,
       bytesMax,
@@ -343,7 +344,7 @@ class Interest {
   #denied(client: Client, error: Error): void {
     const { clock, log, subject } = this.#options;
     if (this.#isEnded || client !== this.#client) return;
-    log.warn('NATS refuses a subscription: give the node its permissions', { subject, error: error.message });
+    log.warn('NATS denied a subscription: check the permissions of this node', { subject, error: error.message });
     this.#retry = clock.after(DENIED_RETRY_MS, () => this.attach(client));
   }
 }

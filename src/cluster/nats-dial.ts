@@ -310,9 +310,9 @@ export function whyUnreached(error: unknown): string {
 }
 
 const REASONS: readonly (readonly [RegExp, string])[] = [
-  [/ENOTFOUND|EAI_AGAIN|no name server tells/, 'no name server knows this name'],
+  [/ENOTFOUND|EAI_AGAIN|DNS lookup of/, 'the host name cannot be resolved'],
   [/ECONNREFUSED/, 'nothing listens there: no server runs on that machine'],
-  [/EHOSTUNREACH|ENETUNREACH/, 'there is no way to that machine'],
-  [/authorization/i, 'it refuses the credentials of this node: has each node the same key?'],
-  [/timeout/i, 'it does not answer: the machine is down, or a firewall closes the port'],
+  [/EHOSTUNREACH|ENETUNREACH/, 'there is no route to that machine'],
+  [/authorization/i, 'it refuses the credentials of this node: do all nodes have the same key?'],
+  [/timeout/i, 'it does not answer: the machine is down, or a firewall blocks the port'],
 ];

@@ -22,7 +22,7 @@ export async function resolveHost(name: string): Promise<string[]> {
   const timeout = new Promise<never>((_resolve, reject) => {
     timer = setTimeout(() => {
       lookup.isLate = true;
-      reject(new Error(`no name server tells where ${name} is`));
+      reject(new Error(`the DNS lookup of ${name} timed out`));
     }, DIAL_MS);
   });
   try {

@@ -41,7 +41,7 @@ export function judgeStart(self: Standing, lives: readonly Peer[]): Refusal | un
     return {
       code: 'directory-unusable',
       message:
-        `${describeSelf(identity)} was heard in boot ${self.knownBoot}, and its directory says boot ${identity.boot}: ` +
+        `${describeSelf(identity)} was seen in boot ${self.knownBoot}, but its directory is at boot ${identity.boot}: ` +
         'it is a copy or was rolled back, and must not vote. Start with the newest directory, or with an empty one',
     };
   }
@@ -75,8 +75,8 @@ export function judgeRunning(self: Standing, peer: Peer): Collision | undefined 
     if (peer.here.life === self.life || peer.boot < identity.boot) return undefined;
     const message =
       peer.boot === identity.boot
-        ? `${describeSelf(identity)} runs twice in boot ${identity.boot}, from copies of one directory: both stop`
-        : `${describeSelf(identity)} runs in boot ${peer.boot} by now, this is boot ${identity.boot}: it stops`;
+        ? `${describeSelf(identity)} is running twice in boot ${identity.boot}, from copies of one directory: stopping both`
+        : `${describeSelf(identity)} is now running as boot ${peer.boot}: stopping this process (boot ${identity.boot})`;
     return { type: 'replaced', message };
   }
   if (self.isServer && self.isEmpty === true && peer.here.hadJobs === true && isOfAnotherCluster(self, peer))
@@ -141,9 +141,9 @@ function givesWay(self: Standing, { nodeId, boot, here }: Peer): boolean {
 function wasRestored({ isServer }: Standing, { nodeId, boot, here }: Peer, laterBoot: number): string {
   const remedy = isServer
     ? 'it must not vote: stop it, and start it with its newest directory or with an empty one'
-    : 'this agent takes no orders from it until the agent is started again';
+    : 'this agent accepts no work from it until the agent is restarted';
   return (
-    `server ${describeNode(here.name, nodeId)} runs in boot ${boot} and was heard in boot ${laterBoot} before, so its ` +
+    `server ${describeNode(here.name, nodeId)} is running as boot ${boot} but was seen in boot ${laterBoot} before, so its ` +
     `directory was restored from a copy; ${remedy}`
   );
 }
@@ -158,9 +158,9 @@ function nameTaken({ identity }: Standing, { nodeId, boot }: Peer): string {
 
 function emptyCluster({ identity }: Standing, { nodeId, here }: Peer): string {
   return (
-    `there is a cluster ${identity.clusterName} with jobs, as server ${describeNode(here.name, nodeId)} says, and that of ` +
-    `this server never had any, so it stops: start it with an empty directory and another --cluster, or add it to the other ` +
-    'by: carillon cluster add'
+    `server ${describeNode(here.name, nodeId)} belongs to another cluster named ${identity.clusterName}, which has jobs. ` +
+    `This server's cluster never had any, so it stops: start it with an empty directory and another --cluster, or add it ` +
+    'to the other cluster with: carillon cluster add'
   );
 }
 
@@ -169,8 +169,8 @@ function twoClusters({ identity, isServer }: Standing, { nodeId, here }: Peer): 
   if (isSuccessor(identity, here)) {
     const way = isServer
       ? `start this server with an empty directory, and run: carillon cluster add ${nodeName}`
-      : 'start this agent again, and it follows';
-    return `cluster ${clusterName} was recovered without this node, as server ${describeNode(here.name, nodeId)} says: ${way}`;
+      : 'restart this agent to join the recovered cluster';
+    return `cluster ${clusterName} was recovered without this node, according to server ${describeNode(here.name, nodeId)}: ${way}`;
   }
   const remedy = isServer
     ? 'stop the servers of one, or give it another name'

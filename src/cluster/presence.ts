@@ -215,7 +215,7 @@ export class Presence {
     const { clock, life } = this.#options;
     const here = decodeHere(body);
     if (here === undefined) {
-      this.#log.warn('a word of another node was not understood', { peer: from });
+      this.#log.warn('ignoring an invalid discovery message from another node', { peer: from });
       return;
     }
     const nowMs = clock.monotonic();

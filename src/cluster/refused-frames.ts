@@ -22,19 +22,18 @@ export function noteRefused({ clock, log, metrics, onRefused }: RefusedFramesOpt
     // Frames for an earlier boot are normal after a restart.
     if (reason === 'boot') return;
     const hint = HINTS[reason];
-    lines.warn('a frame was refused', { reason, channel, hint });
+    lines.warn('rejected a frame from another node', { reason, channel, hint });
     if (hint !== undefined) onRefused?.(hint);
   };
 }
 
 const LINES_PER_MINUTE = 6;
 const HINTS: Readonly<Partial<Record<EnvelopeRefusal, string>>> = {
-  mac: 'its sender has another cluster key: compare the files of --cluster-key-file',
+  mac: 'the sender has a different cluster key: compare the --cluster-key-file of both nodes',
   cluster:
-    'another cluster uses this cluster name on the same NATS: give one of them another name, or, if it was made anew, an empty ' +
-    'directory to the node that is still of the old one',
-  version: 'its sender runs a version of Carillon that this one does not understand',
+    'another cluster uses this cluster name on the same NATS: rename one of them or, if the cluster was recreated, ' +
+    'empty the directory of the node that still belongs to the old one',
+  version: 'the sender runs an incompatible version of Carillon',
   replay:
-    'somebody on this NATS sends again what nodes have said, or their sender is a copy or was restored from a backup: see who ' +
-    'has the password',
+    'a NATS client is replaying frames, or the sender was cloned or restored from a backup: check who has the NATS password',
 };

@@ -25,10 +25,10 @@ const TITLES: Readonly<Record<Happening, (name: string) => string>> = {
   started: (name) => `${name} has started`,
   succeeded: (name) => `${name} succeeded`,
   failed: (name) => `${name} failed`,
-  recovered: (name) => `${name} succeeds again`,
+  recovered: (name) => `${name} has recovered`,
   missed: (name) => `${name} was missed`,
-  waiting: (name) => `${name} waits`,
-  slow: (name) => `${name} takes long`,
+  waiting: (name) => `${name} is waiting`,
+  slow: (name) => `${name} is running long`,
   'not-started': (name) => `${name} has not started in time`,
   'not-succeeded': (name) => `${name} has not succeeded in time`,
   summary: (name) => `${name}, summary`,
@@ -60,7 +60,7 @@ export function writeLetter(message: Message, sender: LetterSender): Letter {
     'Last success': RUN_BY_HAND.has(happening) ? lastSuccess(message, timeOf) : '',
     Next: timeOf(job.nextMs),
     Owner: oneLine(job.owner),
-    Note: message.mayBeRepeated ? 'you may have this message already' : '',
+    Note: message.mayBeRepeated ? 'this notification may be a duplicate' : '',
     'Run now': RUN_BY_HAND.has(happening) ? `carillon job run ${name} --url ${sender.publicUrl}` : '',
   }).filter(([, value]) => value !== '');
   const output = lastLines(run?.output ?? '', OUTPUT_LINES);
@@ -87,7 +87,7 @@ export function writeLetter(message: Message, sender: LetterSender): Letter {
 export function plainLetter({ title, facts, output, variables }: Letter): string {
   const width = Math.max(...facts.map(([name]) => name.length)) + 3;
   const lines = facts.map(([name, value]) => `${`${name}:`.padEnd(width)}${value}`);
-  const shown = output === '' ? [] : ['', 'The end of its output:', '', output];
+  const shown = output === '' ? [] : ['', 'Last lines of output:', '', output];
   return [`${title}.`, '', ...lines, '', variables.Link, ...shown, ''].join('\n');
 }
 
@@ -172,7 +172,7 @@ pre { margin: 8px 0 0; padding: 12px; border-radius: 6px; font: 13px/1.5 ui-mono
 export function htmlLetter({ title, facts, output, variables }: Letter): string {
   const rows = facts.map(([name, value]) => `<tr><th scope="row">${escaped(name)}</th><td>${escaped(value)}</td></tr>`);
   const link = /^https?:/.test(variables.Link) ? [`<a href="${escaped(variables.Link)}">Open in Carillon</a>`] : [];
-  const shown = output === '' ? [] : ['<div>The end of its output:</div>', `<pre>${escaped(output)}</pre>`];
+  const shown = output === '' ? [] : ['<div>Last lines of output:</div>', `<pre>${escaped(output)}</pre>`];
   return [
     '<!doctype html>',
     '<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width">',
@@ -195,7 +195,7 @@ export const TEST = 'test';
 
 /** A test refers to no run, so that heartbeat monitors do not count it as one. */
 export function testLetter(job: Message['job'] | null, atMs: number, sender: LetterSender): Letter {
-  const title = job === null ? 'A test of messages' : `A test of the messages about ${job.name}`;
+  const title = job === null ? 'Test notification' : `Test notification for ${job.name}`;
   return noticeLetter({ title, happening: TEST, job }, atMs, sender);
 }
 

@@ -31,8 +31,8 @@ export function openPost(settings: PostSettings, file: Json, faults: Fault[]): P
   const mail = settings.mailHost === '' ? null : mailServer(settings, faults);
   const address = rules.flatMap(({ to }) => to).find((name) => name.includes('@'));
   if (mail === null && address !== undefined) {
-    const message = `must be given: a rule in the messages file names ${address}`;
-    faults.push({ field: 'mail-host', value: undefined, allowed: 'the server that takes mails', message });
+    const message = `must be given: a rule in the messages file sends email to ${address}`;
+    faults.push({ field: 'mail-host', value: undefined, allowed: 'the host of an SMTP server', message });
   }
   return {
     rules,
@@ -50,8 +50,8 @@ function mailServer(settings: PostSettings, faults: Fault[]): Post['mail'] {
     faults.push({
       field: 'mail-from',
       value: mailFrom === '' ? undefined : mailFrom,
-      allowed: 'a mail address',
-      message: mailFrom === '' ? 'must be given, since mail-host is' : 'is no mail address',
+      allowed: 'an email address',
+      message: mailFrom === '' ? 'must be given, since mail-host is' : 'is not an email address',
     });
   if ((mailUsername === '') !== (mailPassword === '')) {
     const [given, missing] =

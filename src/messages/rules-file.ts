@@ -42,7 +42,7 @@ function openReceiver(name: string, given: Json, place: string, faults: Fault[])
   const type = String(written).trim().toLowerCase();
   const kind = Object.hasOwn(RECEIVERS, type) ? RECEIVERS[type] : undefined;
   if (name === OWNER || name.includes('@')) {
-    refuse(faults, place, 'a name without @, other than owner', 'means a mail address already');
+    refuse(faults, place, 'a name without @, other than owner', 'is reserved for email recipients');
   }
   if (kind === undefined) {
     refuse(faults, `${place}.type`, types.join(', '), type === '' ? 'is missing' : `is ${asKnown(type, types)}`);
@@ -66,7 +66,7 @@ function readRule(given: Json, known: readonly string[], place: string, faults: 
   const receivers = listOf(to).flatMap((names) => receiversIn(String(names)));
   for (const name of receivers) {
     if (name.includes('@') || known.includes(name)) continue;
-    refuse(faults, `${place}.to`, `${known.join(', ')}, or mail addresses`, `names ${asKnown(name, known)}`);
+    refuse(faults, `${place}.to`, `${known.join(', ')}, or email addresses`, `names ${asKnown(name, known)}`);
   }
   if (receivers.length === 0) refuse(faults, `${place}.to`, 'receivers', 'is missing: the rule notifies nobody');
   return {
@@ -79,7 +79,7 @@ function readRule(given: Json, known: readonly string[], place: string, faults: 
 function readHappenings(given: Json, place: string, faults: Fault[]): readonly Happening[] {
   const known = Object.keys(HAPPENINGS) as Happening[];
   const words = wordsIn(given);
-  if (words.length === 0) refuse(faults, place, known.join(', '), 'names nothing');
+  if (words.length === 0) refuse(faults, place, known.join(', '), 'is empty');
   return words.flatMap((word) => {
     const happening = known.find((name) => name === word);
     if (happening === undefined) refuse(faults, place, known.join(', '), `names ${asKnown(word, known)}`);
@@ -101,7 +101,7 @@ function listOf(given: Json): readonly Json[] {
 
 function membersOf(given: Json, place: string, faults: Fault[]): JsonMap {
   if (isJsonMap(given)) return given;
-  refuse(faults, place, 'a JSON object', 'is no object');
+  refuse(faults, place, 'a JSON object', 'is not an object');
   return {};
 }
 

@@ -48,6 +48,6 @@ test('broken JSON is taken for nothing else', () => {
 });
 
 test('a packed file is named as such, rather than as text of a wrong encoding', () => {
-  const message = 'a file is packed by gzip: unpack it first, as gunzip does';
+  const message = 'a file is compressed with gzip: unpack it first with gunzip';
   assert.throws(() => decodeText(gzipSync('{}'), 'a file'), { code: 'invalid', message });
 });

@@ -102,7 +102,7 @@ test('a name that is not resolved holds up nothing, and costs packets that are c
   await failing();
 
   assert.deepEqual(asked, ['statsd.invalid']);
-  assert.deepEqual(lines, ['StatsD gets no metrics: statsd.invalid cannot be resolved: ENOTFOUND']);
+  assert.deepEqual(lines, ['cannot send metrics to StatsD: statsd.invalid cannot be resolved: ENOTFOUND']);
   assert.match(await metrics.text(), /^carillon_statsd_packets_total\{outcome="dropped"\} 2$/m);
 });
 

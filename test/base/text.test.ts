@@ -61,7 +61,7 @@ for (const [what, text, message] of [
   [
     'other quotes',
     '{\n  "name": "b",\n  "a": \'c\'\n}\n',
-    "line 3, column 8: Unexpected token '''; JSON wants double quotes",
+    "line 3, column 8: Unexpected token '''; JSON requires double quotes",
   ],
   ['a comment', '// exported from the old host\n{}', "line 1, column 1: Unexpected token '/'; JSON has no comments"],
   [

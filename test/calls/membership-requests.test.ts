@@ -24,7 +24,7 @@ test('the log says what was asked of the servers, of which one, and by whom', ()
   membership.execute({ type: 'configure', change: add, name: 's4', by: { door: 'nats', name: 'ann' } }, () => {});
 
   assert.deepEqual(lines, [
-    ['a change of the servers is asked for: remove', { server: 'C' }],
-    ['a change of the servers is asked for: add', { server: 's4', replaces: 'C', by: 'ann (NATS)' }],
+    ['membership change requested: remove', { server: 'C' }],
+    ['membership change requested: add', { server: 's4', replaces: 'C', by: 'ann (NATS)' }],
   ]);
 });

@@ -19,7 +19,8 @@ test('a voter may leave where a majority of the others is well', () => {
     const verdict = judgeChange(statusOf(['a', 'b', 'c'], peer), 'a', remove, nameOf);
 
     assert.equal(verdict.isSafe, isSafe, title);
-    if (!verdict.isSafe) assert.match(verdict.message, /without C .*: 2 would vote, 2 are needed, and B cannot be/);
+    if (!verdict.isSafe)
+      assert.match(verdict.message, /removing C .*: 2 of the 2 remaining voters are required, and B cannot be/);
   }
 });
 
@@ -67,9 +68,9 @@ test('one that the others cannot do without is kept, and why is said', () => {
     type: 'keep',
     node: 'b',
     silentMs: 100_000,
-    why: 'only 2 servers would vote without it: replace it',
+    why: 'only 2 voters would remain: replace it',
   });
-  assert.equal(both.type === 'keep' && both.why, 'not all other servers are well');
+  assert.equal(both.type === 'keep' && both.why, 'not all other servers are healthy');
 });
 
 test('a learner that is gone is chosen before any voter, and nobody while a change is under way', () => {

@@ -209,7 +209,7 @@ test('a transfer to a server that is not heard costs nobody the leader; to the l
   ask({ type: 'transfer', to: 'a' });
   advance(300);
 
-  assert.match(answers[0]?.type === 'failed' ? answers[0].message : '', /^B is not heard by the leader/);
+  assert.match(answers[0]?.type === 'failed' ? answers[0].message : '', /^B is unreachable from the leader/);
   assert.equal(answers[1]?.type, 'done');
   assert(!asked.some(({ type }) => type === 'transfer'));
 });
@@ -315,7 +315,7 @@ test('leadership goes to whom it shall, or the failure is told', () => {
     [{ type: 'transfer', to: 'b' }, { type: 'transfer', to: 'b' }, { type: 'transfer' }],
   );
   assert.equal(answers[0]?.type, 'done');
-  assert.match(answers[1]?.type === 'failed' ? answers[1].message : '', /^C leads now/);
+  assert.match(answers[1]?.type === 'failed' ? answers[1].message : '', /^C became the leader/);
   assert.match(answers[2]?.type === 'failed' ? answers[2].message : '', /no other server took over/);
 });
 
@@ -332,7 +332,7 @@ test('a server that is gone for longer than the setting allows is removed by the
     asked.find(({ type }) => type === 'configure'),
     { type: 'configure', change: { type: 'remove', node: 'd' } },
   );
-  assert.match(log.lines[0]?.message ?? '', /a server that was gone is removed/);
+  assert.match(log.lines[0]?.message ?? '', /removed an unreachable server/);
   assert((metrics.values.get('carillon_servers_removed_total{}') ?? 0) >= 1);
 });
 
@@ -346,6 +346,6 @@ test('where the others could not do without it, it is kept and that is said; wit
   idle.advance(60_000);
 
   assert(!kept.asked.some(({ type }) => type === 'configure'));
-  assert.match(kept.log.lines[0]?.message ?? '', /server C is gone and is not removed: only 2 servers/);
+  assert.match(kept.log.lines[0]?.message ?? '', /server C is unreachable but was not removed: only 2 voters/);
   assert.deepEqual(idle.asked, []);
 });

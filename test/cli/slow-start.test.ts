@@ -86,6 +86,6 @@ test('whoever waits for a slow start is told for what, again and again', async (
 
   assert.deepEqual(
     lines,
-    [10, 20].map((s) => `the start is slow: the node has waited ${s} s for its log, and goes on`),
+    [10, 20].map((s) => `start-up is slow: still waiting for its log after ${s} s`),
   );
 });

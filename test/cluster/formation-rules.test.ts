@@ -110,32 +110,40 @@ const CASES: readonly Case[] = [
     title: 'a higher one waits for the lowest',
     self: 2,
     peers: [peer(1), peer(3)],
-    expected: /all of 3 servers are here/,
+    expected: /found 3 servers .*: forming the cluster$/,
   },
   {
     title: 'nobody proposes before the set has settled',
     peers: [peer(2), peer(3)],
     settledMs: 499,
-    expected: /all of 3/,
+    expected: /found 3 servers .*: forming the cluster$/,
   },
   {
     title: 'a server that still starts may be refused, so it is waited for',
     peers: [peer(2), peer(3, { stage: 'starting' })],
-    expected: /all of 3/,
+    expected: /found 3 servers .*: forming the cluster$/,
   },
-  { title: 'too few wait', peers: [peer(2)], expected: /^2 of 3 servers of cluster demo wait \(s1, s2\)$/ },
-  { title: 'agents do not count', peers: [peer(2), peer(3, { isServer: false, expect: null })], expected: /^2 of 3/ },
+  {
+    title: 'too few wait',
+    peers: [peer(2)],
+    expected: /^waiting to form cluster demo: found 2 of 3 servers \(s1, s2\)$/,
+  },
+  {
+    title: 'agents do not count',
+    peers: [peer(2), peer(3, { isServer: false, expect: null })],
+    expected: /^waiting to form cluster demo: found 2 of 3/,
+  },
   {
     title: 'too many wait, and say what to do',
     peers: [peer(2), peer(3), peer(4)],
     needsHelp: true,
-    expected: /^4 servers wait \(s1, s2, s3, s4\), --bootstrap-expect says 3: stop 1 of them or start all with 4$/,
+    expected: /^found 4 servers \(s1, s2, s3, s4\), but --bootstrap-expect is 3: stop 1 of them or start all with 4$/,
   },
   {
     title: 'different numbers wait, and say what to do',
     peers: [peer(2, { expect: 2 }), peer(3)],
     needsHelp: true,
-    expected: /^--bootstrap-expect differs: s1 says 3, s2 2; start all with one number$/,
+    expected: /^--bootstrap-expect differs: s1 has 3, s2 has 2; start all servers with the same value$/,
   },
   {
     title: 'a server that expects itself only proposes at once',
@@ -149,7 +157,7 @@ const CASES: readonly Case[] = [
     expect: 1,
     peers: [peer(2, { expect: 1, stage: 'starting' })],
     needsHelp: true,
-    expected: /^2 servers wait \(s1, s2\), --bootstrap-expect says 1: stop 1/,
+    expected: /^found 2 servers \(s1, s2\), but --bootstrap-expect is 1: stop 1/,
   },
   {
     title: 'a server that looks for another one founds no cluster of its own, whatever number it was told',
@@ -159,14 +167,14 @@ const CASES: readonly Case[] = [
     settledMs: 60_000,
     found: ['s1'],
     needsHelp: true,
-    expected: /^waits for a server at s1:4280, without which no cluster forms$/,
+    expected: /^waiting for a server at s1:4280, which is required to form the cluster$/,
   },
   {
     title: 'servers that find each other, but not the one that they look for, found nothing',
     peers: [peer(2), peer(3)],
     found: [],
     needsHelp: true,
-    expected: /^waits for a server at s1:4280, without which no cluster forms; s1:4280: is silent$/,
+    expected: /^waiting for a server at s1:4280, which is required to form the cluster; s1:4280: is silent$/,
   },
   {
     title: 'servers among which is the one that they look for found a cluster',
@@ -179,7 +187,7 @@ const CASES: readonly Case[] = [
     peers: [],
     found: [],
     needsHelp: true,
-    expected: /^1 of 3 servers of cluster demo wait \(s1\); s1:4280: is silent$/,
+    expected: /^waiting to form cluster demo: found 1 of 3 servers \(s1\); s1:4280: is silent$/,
   },
   {
     title: 'a server that is to be found by others gives those time that know it, before it founds a cluster alone',
@@ -187,13 +195,13 @@ const CASES: readonly Case[] = [
     peers: [],
     settledMs: 2_999,
     found: ['s1'],
-    expected: /^all of 1 server are here/,
+    expected: /^found 1 server .*: forming the cluster$/,
   },
   {
     title: 'a server that was told no number founds none',
     expect: null,
     peers: [peer(2), peer(3)],
-    expected: /^waits for a cluster demo that takes it; to found one, start with --bootstrap-expect$/,
+    expected: /^waiting to be added to cluster demo; to form a new cluster, start with --bootstrap-expect$/,
   },
   {
     title: 'a server that was told no number does not count',
@@ -218,7 +226,7 @@ const CASES: readonly Case[] = [
     self: 4,
     peers: [peer(1, { promise: promiseOf(TRIO) }), peer(2), peer(3)],
     needsHelp: true,
-    expected: /^4 servers wait/,
+    expected: /^found 4 servers .*, but --bootstrap-expect/,
   },
   {
     title: 'a proposal for another number of servers is not promised to',
@@ -226,13 +234,13 @@ const CASES: readonly Case[] = [
     expect: 5,
     peers: [peer(1, { promise: promiseOf(TRIO) }), peer(3)],
     needsHelp: true,
-    expected: /^--bootstrap-expect differs: s2 says 5, s1 3, s3 3/,
+    expected: /^--bootstrap-expect differs: s2 has 5, s1 has 3, s3 has 3/,
   },
   {
     title: 'the promise of a voter is no proposal',
     self: 3,
     peers: [peer(2, { promise: promiseOf(TRIO) })],
-    expected: /^2 of 3/,
+    expected: /^waiting to form cluster demo: found 2 of 3/,
   },
   {
     title: 'of two proposals the lower one is promised to',
@@ -256,7 +264,7 @@ const CASES: readonly Case[] = [
       peer(2, { promise: promiseOf([2, 3, 4]) }),
       peer(4, { promise: promiseOf([2, 3, 4]) }),
     ],
-    expected: /has promised to found a cluster with server s2/,
+    expected: /accepted the cluster proposal of server s2/,
   },
   {
     title: 'a voter stays with a proposer that is not heard: it may have founded its cluster',
@@ -264,7 +272,7 @@ const CASES: readonly Case[] = [
     promise: promiseOf([2, 3, 4]),
     peers: [peer(1, { promise: promiseOf([1, 3, 4], NEW) }), peer(4)],
     needsHelp: true,
-    expected: /^server 22222222, to which this one has promised .* is missing since 50 s: start it\..* empty DIR /,
+    expected: /^server 22222222, whose cluster proposal .* has been unreachable for 50 s: start it\..* empty DIR /,
   },
   {
     title: 'a voter leaves a proposer that gave up, even if it is gone since',
@@ -279,7 +287,7 @@ const CASES: readonly Case[] = [
     self: 4,
     promise: promiseOf([1, 3, 4]),
     peers: [peer(2, { promise: promiseOf([2, 3, 4], NEW) }), peer(1, { promise: promiseOf([1, 3, 4]) })],
-    expected: /has promised to found a cluster with server s1/,
+    expected: /accepted the cluster proposal of server s1/,
   },
   {
     title: 'a proposer gives up for a lower one that wants it',
@@ -293,13 +301,13 @@ const CASES: readonly Case[] = [
     title: 'a proposer waits for every promise',
     promise: promiseOf(TRIO),
     peers: [peer(2, { promise: promiseOf(TRIO) }), peer(3)],
-    expected: /waits for the promise of s3/,
+    expected: /waiting for s3 .* to accept/,
   },
   {
     title: 'promises for an earlier proposal do not count',
     promise: promiseOf(TRIO, NEW),
     peers: [peer(2, { promise: promiseOf(TRIO, NEW) }), peer(3, { promise: promiseOf(TRIO) })],
-    expected: /waits for the promise of s3/,
+    expected: /waiting for s3 .* to accept/,
   },
   {
     title: 'a proposer joins first, with all promises, whoever else has come',
@@ -318,7 +326,7 @@ const CASES: readonly Case[] = [
     peers: [peer(2), peer(5, { promise: promiseOf([4, 5, 6]) })],
     needsHelp: true,
     expected:
-      /^server s5 \(55555555\) has promised .* with 44444444, which is not heard: .* empty the directory of s5$/,
+      /^server s5 \(55555555\) accepted the cluster proposal of 44444444, which is unreachable: .* empty the directory of s5$/,
   },
 
   {
@@ -348,7 +356,7 @@ const CASES: readonly Case[] = [
     self: 4,
     promise: promiseOf([4, 5, 6]),
     peers: [member(1, TRIO)],
-    expected: /^cluster demo exists \(.*\), and .* has promised to found another one: empty the directory/,
+    expected: /^cluster demo exists \(.*\), and .* is committed to forming a different cluster: empty the directory/,
   },
   {
     title: 'a server that a cluster has added joins it, and knows that it is no founder',
@@ -369,7 +377,7 @@ const CASES: readonly Case[] = [
     peers: [member(1, TRIO)],
     needsHelp: true,
     expected:
-      /^cluster demo exists \(3 servers: s1, s2, s3\)\. Its server s3 had another data directory .* lost, run: carillon cluster replace s3$/,
+      /^cluster demo exists \(3 servers: s1, s2, s3\)\. Its server s3 used a different data directory .* lost, run: carillon cluster replace s3$/,
   },
   {
     title: 'one server that has just started, and does not know the lost one by name, changes nothing in that advice',
@@ -394,18 +402,18 @@ const CASES: readonly Case[] = [
     peers: [member(1, TRIO, { voterNames: ['s1', 's2', ''] })],
     needsHelp: true,
     expected:
-      /s1, s2, one that was not heard \(33333333\)\) .* If it is the one .* Else ask one of its servers to add it: carillon cluster add/,
+      /s1, s2, an unreachable server \(33333333\)\) .* If this is the unreachable .* Otherwise ask one of its servers to add it: carillon cluster add/,
   },
   {
     title: 'a cluster that has not answered yet may be gone; nothing is founded beside it',
     peers: [member(4, [4, 5, 6], {}, { isProven: false }), peer(2), peer(3)],
-    expected: /^hears server s4/,
+    expected: /^found server s4/,
   },
   {
     title:
       'a server that starts with a cluster of its own may be refused, so it is waited for, and no other one is founded',
     peers: [member(4, [4, 5, 6], { stage: 'starting' }), peer(2), peer(3)],
-    expected: /^server s4 \(44444444\) of a cluster demo starts, and is waited for$/,
+    expected: /^waiting for server s4 \(44444444\) of cluster demo to start$/,
   },
 ];
 
@@ -423,7 +431,7 @@ const AGENT_CASES: readonly { title: string; peers: readonly Peer[]; uuid?: stri
   {
     title: 'waits for its servers',
     peers: [peer(1), peer(2)],
-    expected: /waits for .* cluster demo; heard so far: s1, s2$/,
+    expected: /waiting for .* cluster demo; found so far: s1, s2$/,
   },
   {
     title: 'joins the cluster that it hears',
@@ -439,7 +447,7 @@ const AGENT_CASES: readonly { title: string; peers: readonly Peer[]; uuid?: stri
     title: 'believes no other agent',
     peers: [member(1, TRIO, { isServer: false })],
     expected:
-      /heard so far: none\. Do they run, and with the same --cluster .* `carillon dev` takes no agents: start a /,
+      /found so far: none\. Check that they are running with the same --cluster .* `carillon dev` node accepts no agents: start a /,
   },
   {
     title: 'joins neither of two clusters',

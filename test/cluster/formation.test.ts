@@ -53,7 +53,7 @@ test('a server with data starts, though an empty one founds a cluster of the sam
   real?.crash();
   world.writeDelayMsMax = 1_000;
   const [empty] = start(world, { name: 's2', expect: 1 });
-  await world.until(() => empty?.lines.some((line) => line.startsWith('joins cluster')) === true);
+  await world.until(() => empty?.lines.some((line) => line.startsWith('joining cluster')) === true);
 
   world.writeDelayMsMax = 0;
   real?.start();
@@ -68,7 +68,7 @@ test('a late third server completes the cluster', async () => {
   const world = setup();
   const [first] = start(world, { name: 's1' }, { name: 's2' });
   await world.advance(20_000);
-  assert.equal(first?.lines.at(-1), '2 of 3 servers of cluster demo wait (s1, s2)');
+  assert.equal(first?.lines.at(-1), 'waiting to form cluster demo: found 2 of 3 servers (s1, s2)');
   assert((first?.lines.length ?? 0) <= 8, 'a line every few seconds');
 
   start(world, { name: 's3' });
@@ -82,7 +82,7 @@ test('of four servers none founds a cluster until one is stopped', async () => {
   await world.advance(20_000);
   for (const { formed, lines } of nodes) {
     assert.equal(formed, undefined);
-    assert.match(lines.at(-1) ?? '', /^4 servers wait \(s1, s2, s3, s4\), --bootstrap-expect says 3: stop 1/);
+    assert.match(lines.at(-1) ?? '', /^found 4 servers \(s1, s2, s3, s4\), but --bootstrap-expect is 3: stop 1/);
   }
 
   nodes.pop()?.crash();
@@ -104,7 +104,7 @@ test('of six servers that joined one and have lost each other, only those with t
   await world.advance(5_000);
 
   assert.deepEqual(formed, [true, true, true, false, false, false]);
-  assert.equal(said, 'waits for a server at s1, without which no cluster forms');
+  assert.equal(said, 'waiting for a server at s1, which is required to form the cluster');
   assert.match(nodes.at(-1)?.lines.at(-1) ?? '', /^cluster demo exists .* add it: carillon cluster add s6$/);
 });
 
@@ -120,7 +120,10 @@ test('a server that comes when the cluster exists waits to be added; a wiped one
 
   assert(third.formed === undefined && fourth?.formed === undefined);
   assert.match(fourth?.lines.at(-1) ?? '', /^cluster demo exists \(3 servers: .*: carillon cluster add s4$/);
-  assert.match(third.lines.at(-1) ?? '', /Its server s3 had another data directory .*: carillon cluster replace s3$/);
+  assert.match(
+    third.lines.at(-1) ?? '',
+    /Its server s3 used a different data directory .*: carillon cluster replace s3$/,
+  );
   assert((fourth?.lines.length ?? 0) <= 16, 'a line every few seconds');
 });
 
@@ -140,7 +143,7 @@ test('an old copy of a directory is refused, also if all its peers have restarte
   third.start();
   await world.until(() => third.error !== undefined);
 
-  assert.match(third.refusal, /was heard in boot 2, and its directory says boot 2: it is a copy or was rolled back/);
+  assert.match(third.refusal, /was seen in boot 2, but its directory is at boot 2: it is a copy or was rolled back/);
 });
 
 test('an empty newcomer with the name of a server gives way to it, whichever of them starts first', async () => {
@@ -202,7 +205,7 @@ test('while NATS is away a node waits and says so, and starts to listen when it 
   await world.advance(900);
   assert.deepEqual(only?.lines, []);
   await world.advance(12_000);
-  assert.deepEqual(only?.lines, Array(3).fill('NATS at nats:4222 is not reachable; waits for it'));
+  assert.deepEqual(only?.lines, Array(3).fill('NATS at nats:4222 is not reachable; retrying'));
 
   world.isHallOpen = true;
   await world.advance(250);
@@ -216,7 +219,7 @@ test('an agent waits for a cluster of its name, and knows it from then on', asyn
   const [agent] = start(world, { name: 'a1', isServer: false });
   const [stranger] = start(world, { name: 's1', clusterName: 'demo', expect: 3 });
   await world.advance(6_000);
-  assert.equal(agent?.lines.at(-1), 'waits for the servers of cluster demo; heard so far: s1');
+  assert.equal(agent?.lines.at(-1), 'waiting for the servers of cluster demo; found so far: s1');
   stranger?.crash();
 
   const [server] = await startTrio(world);
@@ -315,7 +318,7 @@ test('a directory that was rolled back is refused, at each start anew', async ()
     if (starts > 0) restored.start();
     await world.until(() => !restored.isUp, 1_000);
 
-    assert.match(restored.refusal, /was heard in boot 3, and its directory says boot 2: it is a copy or was rolled/);
+    assert.match(restored.refusal, /was seen in boot 3, but its directory is at boot 2: it is a copy or was rolled/);
     assert(restored.error instanceof CodedError && restored.error.code === 'directory-unusable');
   }
 });
@@ -330,7 +333,7 @@ test('a life that stood still while a newer one started must stop as soon as it 
   first.setPaused(false);
   await world.until(() => first.mustStop !== undefined, 2_100);
 
-  assert.match(String(first.mustStop), /node s1 .* runs in boot 2 by now, this is boot 1: it stops/);
+  assert.match(String(first.mustStop), /node s1 .* is now running as boot 2: stopping this process \(boot 1\)/);
   assert.equal(newer?.mustStop, undefined);
 });
 

@@ -60,7 +60,7 @@ describe('a connection to NATS', { concurrency: true }, () => {
     await reached(connection, 'connected');
 
     assert.ok(log.lines.filter(({ level }) => level === 'warn').length <= 6);
-    await log.has('NATS is there');
+    await log.has('connected to NATS');
   });
 
   test('it says why a server does not let it in, until it does', async () => {
@@ -104,7 +104,7 @@ describe('a connection to NATS', { concurrency: true }, () => {
     connection.tryOther();
     await stopped;
 
-    await log.has('NATS is away');
+    await log.has('disconnected from NATS');
     assert.equal(connection.status, 'away');
   });
 
@@ -241,7 +241,7 @@ describe('a connection to NATS', { concurrency: true }, () => {
 
     assert.deepEqual(sizes, [1024 * 1024]);
     assert.deepEqual(metrics.of('carillon_oversized_frames_total'), { '': 1 });
-    assert.match(log.lines.at(-1)?.message ?? '', /larger than NATS carries/);
+    assert.match(log.lines.at(-1)?.message ?? '', /exceeds the NATS payload limit/);
   });
 
   test('a server that does not carry an entry of the log in one frame is not used, until it does', async () => {
@@ -289,8 +289,8 @@ describe('a connection to NATS', { concurrency: true }, () => {
     const heard: string[] = [];
     connection.subscribe('a', (message) => void heard.push(message.string()));
     connection.publish('a', HELLO);
-    await log.has('NATS refuses a subscription');
-    await log.has('NATS permits it not');
+    await log.has('NATS denied a subscription');
+    await log.has('NATS denied permission');
     assert.equal(connection.status, 'connected');
     await server.stop('SIGKILL');
     await reached(connection, 'away');

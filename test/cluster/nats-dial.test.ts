@@ -260,7 +260,7 @@ test('whoever waits for a server that stands still learns that the connection wa
 test('a name that no name server knows of is given up like a server that does not answer', async () => {
   const question = holdNames()();
 
-  await assert.rejects(dial({ servers: ['nats:4222'] }), /no name server tells where nats is/);
+  await assert.rejects(dial({ servers: ['nats:4222'] }), /the DNS lookup of nats timed out/);
   (await question)();
 });
 

@@ -119,7 +119,7 @@ const START_CASES: readonly StartCase[] = [
     title: 'is refused if it was heard in a later boot',
     self: standing('starting', { knownBoot: 6 }),
     lives: [],
-    refused: ['directory-unusable', /heard in boot 6, and its directory says boot 4: it is a copy or was rolled back/],
+    refused: ['directory-unusable', /seen in boot 6, but its directory is at boot 4: it is a copy or was rolled back/],
   },
   {
     title: 'is refused if it was heard in its very boot before it had started',
@@ -205,13 +205,13 @@ const RUNNING_CASES: readonly { title: string; other: Peer; type?: string; text?
     title: 'stops for a newer life that runs',
     other: peer(OWN, { name: 's1' }, { boot: 5 }),
     type: 'replaced',
-    text: /runs in boot 5 by now, this is boot 4: it stops/,
+    text: /is now running as boot 5: stopping this process \(boot 4\)/,
   },
   {
     title: 'stops for a copy that runs in the same boot',
     other: peer(OWN, { name: 's1' }, { boot: 4 }),
     type: 'replaced',
-    text: /runs twice in boot 4, from copies of one directory: both stop/,
+    text: /is running twice in boot 4, from copies of one directory: stopping both/,
   },
   {
     title: 'does not stop for a newer life that starts',

@@ -136,7 +136,7 @@ test('a herd that asks is answered in few words, each of a bounded size', () => 
 
 test('a server that speaks in an older boot, long after its last word in a newer one, was restored from a copy', () => {
   for (const [isServer, remedy] of [
-    [false, /until the agent is started again/],
+    [false, /until the agent is restarted/],
     [true, /must not vote/],
   ] as const) {
     const { clock, presence, hear } = setup(isServer);
@@ -150,7 +150,7 @@ test('a server that speaks in an older boot, long after its last word in a newer
     clock.advance(20_000);
     for (const boot of [7, 7, 8]) hear(there, OTHER, boot);
 
-    assert.match(presence.conflicts()[0] ?? '', /s2 \(77777777\) runs in boot 8 and was heard in boot 9 before/);
+    assert.match(presence.conflicts()[0] ?? '', /s2 \(77777777\) is running as boot 8 but was seen in boot 9 before/);
     assert.match(presence.conflicts()[0] ?? '', remedy);
     hear(there, OTHER, 10);
     assert.deepEqual(presence.conflicts(), []);

@@ -20,11 +20,11 @@ describe('machines that join', { skip: obstacle !== undefined }, () => {
 
     // The first to start is neither a server nor the one that all others join.
     const a1 = machines.type('a1', 'carillon agent --join s1 --cluster-key-file key');
-    await a1.prints(/NATS at s1:4280 is not reachable; waits for it: s1:4280: nothing listens there/);
+    await a1.prints(/NATS at s1:4280 is not reachable; retrying: s1:4280: nothing listens there/);
     const s2 = machines.type('s2', begin);
     const [, next = ''] = await s2.prints(/On the next machine.*type:\n {4}(carillon server .*)\n/);
     assert.equal(next, begin);
-    await s2.prints(/1 of 3 servers of cluster carillon wait \(s2\); s1:4280: nothing listens there/);
+    await s2.prints(/waiting to form cluster carillon: found 1 of 3 servers \(s2\); s1:4280: nothing listens there/);
     const s3 = machines.type('s3', next);
     const s1 = machines.type('s1', next);
     for (const node of [s1, s2, s3, a1]) await node.prints(IS_UP);
@@ -74,16 +74,18 @@ describe('machines that join', { skip: obstacle !== undefined }, () => {
 
     // Told to found a cluster alone, but not to join itself.
     const s2 = machines.type('s2', `carillon server --join s1 ${alone}`);
-    await s2.prints(/waits for a server at s1:4280, without which no cluster forms; s1:4280: nothing listens there/);
+    await s2.prints(
+      /waiting for a server at s1:4280, which is required to form the cluster; s1:4280: nothing listens there/,
+    );
     const s1 = machines.type('s1', `carillon server --join s1 ${alone}`);
-    await says(s2, /2 servers wait \(s1, s2\), --bootstrap-expect says 1: stop 1 of them or start all with 2/);
+    await says(s2, /found 2 servers \(s1, s2\), but --bootstrap-expect is 1: stop 1 of them or start all with 2/);
     await s1.prints(IS_UP);
     const later = machines.type('s2', `carillon server --join s1 ${alone}`);
     await says(later, /cluster carillon exists \(1 server: s1\).* add it: carillon cluster add s2/);
 
     const server = (words: string) => machines.type('s3', `carillon server ${words}`);
     await says(server('--join s1 --cluster-key-file other'), /s1:4280: it refuses the credentials .* the same key\?/);
-    await says(server('--join s9 --cluster-key-file key'), /s9:4280: no name server knows this name/);
+    await says(server('--join s9 --cluster-key-file key'), /s9:4280: the host name cannot be resolved/);
     await says(server('--join s1 --cluster-key-file key --cluster b'), /s1:4280: it belongs to cluster carillon/);
     await says(server('--join s1 --cluster-key-file key --node-name s1'), /the name s1 is taken in cluster carillon/);
     const agent = machines.type('s3', 'carillon agent --join s1 --cluster-key-file other --data-dir agent');

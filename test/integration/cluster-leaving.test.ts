@@ -51,7 +51,7 @@ describe('servers that leave', { concurrency: true }, () => {
     const [first = ''] = [...cluster.servers.keys()].filter((name) => name !== leader);
 
     await cluster.stop(first, 'SIGKILL');
-    const removed = await logOf(cluster, /a server that was gone is removed from the cluster/);
+    const removed = await logOf(cluster, /removed an unreachable server from the cluster/);
     const removals = await removalsOf(cluster);
     const withThree = await until('the others are well', async () => {
       const status = await statusOf(cluster);
@@ -60,8 +60,8 @@ describe('servers that leave', { concurrency: true }, () => {
     const leaderOfThree = await cluster.leader();
     const [second = ''] = [...cluster.servers.keys()].filter((name) => name !== leaderOfThree);
     await cluster.stop(second, 'SIGKILL');
-    const why = 'only 2 servers would vote without it';
-    await logOf(cluster, new RegExp(`server ${second} is gone and is not removed: ${why}`));
+    const why = 'only 2 voters would remain';
+    await logOf(cluster, new RegExp(`server ${second} is unreachable but was not removed: ${why}`));
     const withTwo = await statusOf(cluster);
 
     assert.match(removed, new RegExp(`"server":"${first}"`));

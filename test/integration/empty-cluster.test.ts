@@ -22,7 +22,10 @@ test('an empty cluster with a copied configuration stops when the server with th
   const ended = await until('the empty cluster has stopped', async () => end);
 
   assert.equal(ended.code, 4);
-  assert.match(ended.error, /there is a cluster \S+ with jobs, as server s1 .* this server never had any, so it stops/);
+  assert.match(
+    ended.error,
+    /server s1 .* another cluster named \S+ which has jobs\. This server's cluster never had any, so it stops/,
+  );
   await cluster.call('GET', '/v1/jobs/backup');
   assert.equal((await real.stop()).code, 0);
   // Their next starts say this before their states are open.

@@ -81,7 +81,7 @@ test('a failing job tells its owner and a webhook once, whatever another receive
   assert.equal(jobsTold(hook).filter((name) => name === 'backup').length, 2);
   assert.deepEqual(
     mails.mails.map(({ text }) => /^Subject: (.*)$/m.exec(text)?.[1]),
-    ['[Carillon] backup failed: exit code 3', '[Carillon] A test of the messages about backup'],
+    ['[Carillon] backup failed: exit code 3', '[Carillon] Test notification for backup'],
   );
   assert.deepEqual(tested.out.split('\n').slice(1, 3).toSorted(), [
     'ann@example.org  has the message',

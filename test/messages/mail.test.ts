@@ -56,7 +56,7 @@ test('a failed job tells its owner by mail, encrypted and with a login', async (
       '',
       'https://jobs.example.org/ui/jobs/backup/runs/r1',
       '',
-      'The end of its output:',
+      'Last lines of output:',
       '',
       'copying',
       'disk full',

@@ -130,7 +130,7 @@ test('the state writes a message for people if the messenger has people to send 
 });
 
 const FAULTY: readonly (readonly [file: Json, fault: string])[] = [
-  [[], 'messages-file: is no object'],
+  [[], 'messages-file: is not an object'],
   [{ rule: [] }, 'messages-file: has "rule", which is not known (did you mean rules?)'],
   [
     { receivers: { ops: { type: 'slak', url: HOOK } } },
@@ -142,7 +142,7 @@ const FAULTY: readonly (readonly [file: Json, fault: string])[] = [
     { receivers: { ops: { type: 'slack', url: HOOK, chanel: 'x' } } },
     'messages-file.receivers.ops.chanel: is not known',
   ],
-  [{ receivers: { owner: { type: 'nats' } } }, 'messages-file.receivers.owner: means a mail address already'],
+  [{ receivers: { owner: { type: 'nats' } } }, 'messages-file.receivers.owner: is reserved for email recipients'],
   [
     { receivers: { constructor: { type: 'constructor' } } },
     'messages-file.receivers.constructor.type: is "constructor", which is not known',
@@ -152,7 +152,7 @@ const FAULTY: readonly (readonly [file: Json, fault: string])[] = [
     { rules: [{ on: ['faild'], to: ['owner'] }] },
     'messages-file.rules[0].on: names "faild", which is not known (did you mean failed?)',
   ],
-  [{ rules: [{ on: [], to: 'owner' }] }, 'messages-file.rules[0].on: names nothing'],
+  [{ rules: [{ on: [], to: 'owner' }] }, 'messages-file.rules[0].on: is empty'],
   [{ rules: [{ to: 'opps, ann@example.org' }] }, 'messages-file.rules[0].to: names "opps", which is not known'],
   [{ rules: [{ on: ['failed'] }] }, 'messages-file.rules[0].to: is missing: the rule notifies nobody'],
 ];

@@ -18,12 +18,12 @@ const NATS_EVENT = receiverKind({
 });
 
 const WEBHOOK = receiverKind({
-  does: 'sends a request to a program',
+  does: 'sends an HTTP request',
   readers: 'programs',
   happenings: PROBLEMS,
   options: {
     ...REQUEST_OPTIONS,
-    secret: text({ meaning: 'the key of the signature', standard: 'that of `--webhook-secret-file`' }),
+    secret: text({ meaning: 'the signing key', standard: 'that of `--webhook-secret-file`' }),
   },
   async send({ secret, ...request }, letter, tools, signal) {
     const event = () => JSON.stringify(writeEvent(letter));

@@ -7,10 +7,10 @@ import { receiverKind } from './receiver.ts';
 const CHARACTERS_MAX = { slack: 4_000, discord: 2_000 };
 
 export const SLACK = receiverKind({
-  does: "writes into a channel of Slack, or of Mattermost, Rocket.Chat, Discord (`/slack`) and others that read Slack's format",
+  does: 'posts to Slack, or to a Slack-compatible service such as Mattermost, Rocket.Chat or Discord (`/slack`)',
   readers: 'people',
   happenings: PROBLEMS,
-  options: { url: addressTemplate({ meaning: 'the address of the incoming webhook' }) },
+  options: { url: addressTemplate({ meaning: 'the URL of the incoming webhook' }) },
   async send({ url }, letter, { post }, signal) {
     const address = url(letter.variables);
     const charactersMax = CHARACTERS_MAX[/(^|\.)discord(app)?\.com$/.test(address.hostname) ? 'discord' : 'slack'];

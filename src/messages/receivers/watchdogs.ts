@@ -33,10 +33,10 @@ function isLateStart({ happening, atMs, run }: Message, { now }: Pick<Tools, 'no
 }
 
 export const HEALTHCHECKS = receiverKind({
-  does: 'pings Healthchecks, or a service that reads the same pings, at the start, the success and the failure of runs',
+  does: 'pings Healthchecks, or a compatible service, when a run starts, succeeds or fails',
   readers: 'programs',
   happenings: SIGNS,
-  options: { url: addressTemplate({ meaning: 'the address to ping, such as `https://hc-ping.com/KEY/{{.JobName}}`' }) },
+  options: { url: addressTemplate({ meaning: 'the URL to ping, such as `https://hc-ping.com/KEY/{{.JobName}}`' }) },
   async send({ url }, letter, tools, signal) {
     if (isLateStart(letter.message, tools)) return;
     const address = url(letter.variables);
@@ -56,14 +56,14 @@ function uuidOf(text: string): string {
 }
 
 export const CRONITOR = receiverKind({
-  does: 'pings Cronitor at the start, the success and the failure of runs, as Dkron does',
+  does: 'pings Cronitor when a run starts, succeeds or fails, as Dkron does',
   readers: 'programs',
   happenings: SIGNS,
-  options: { url: addressTemplate({ meaning: 'the address, without the name of the job' }) },
+  options: { url: addressTemplate({ meaning: 'the base URL, without the job name' }) },
   async send({ url }, letter, tools, signal) {
     const { variables, message } = letter;
     const state = STATES[message.happening];
-    if (variables.Happening === TEST) throw new Error('was left out: each ping would count as a run');
+    if (variables.Happening === TEST) throw new Error('skipped: a test ping would count as a run');
     if (state === undefined || isLateStart(message, tools)) return;
     const address = url(variables);
     address.pathname = `${address.pathname.replace(/\/$/, '')}/${encodeURIComponent(variables.JobName)}`;
