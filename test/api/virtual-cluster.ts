@@ -75,7 +75,7 @@ export class VirtualCluster {
     this.server.start();
     this.agent.start();
     await this.#until(() => this.agent.running !== undefined && this.server.running?.progress()?.isReady === true);
-    this.agent.hearOf(this.server);
+    this.agent.recordBoot(this.server);
     await this.#until(() => this.state.meta.featureLevel === this.server.knownLevel);
     if (!isServerNew) return;
     const { backend, system, work } = this.server.running ?? {};

@@ -218,7 +218,7 @@ describe('a connection to NATS', { concurrency: true }, () => {
     await reached(connection, 'away');
 
     for (let count = 0; count < 20; count += 1) connection.publish('a', HELLO);
-    await assert.rejects(connection.flush(), /away/);
+    await assert.rejects(connection.flush(), /not connected/);
     await serve({ port: server.port, token: server.token });
     await reached(connection, 'connected');
     connection.publish('a', new TextEncoder().encode('back'));
