@@ -128,11 +128,14 @@ export function notReadyYet(reason: string): Answer {
 
 /** What no caller can act on becomes `internal`, and its text goes to the log, after `what`. */
 export function problemOf(error: unknown, log: Log, what: string, fields: LogFields = {}): Answer {
-  if (error instanceof CodedError && error.code !== 'internal')
+  if (error instanceof RefusalError || (error instanceof CodedError && error.code !== 'internal'))
     return problem(error.code, error.message, { faults: error.faults });
   log.error(what, { ...fields, error: error instanceof Error ? (error.stack ?? error.message) : String(error) });
   return problem('internal', 'something went wrong in the node; its log says what');
 }
+
+/** A refusal by the scheduler. Its message is written for the caller, even for an internal error, which the scheduler has logged. */
+export class RefusalError extends CodedError {}
 
 export function problem(
   code: ErrorCode,

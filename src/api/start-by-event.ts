@@ -14,6 +14,7 @@ import { isSameToken } from './access/token-text.ts';
 import type { Submitted } from './backend/backend.ts';
 import type { Answer, ApiContext, Call } from './call.ts';
 import { parseJson } from './json-text.ts';
+import { RefusalError } from './problem.ts';
 import { changeOf } from './run-change.ts';
 import { done, submit } from './write-operations.ts';
 
@@ -134,7 +135,7 @@ async function submitBatch(context: ApiContext, name: string, events: readonly E
     );
     return runs.map((outcome) => {
       if (outcome.type === 'run') return outcome;
-      const error = new CodedError(outcome.code, outcome.message);
+      const error = new RefusalError(outcome.code, outcome.message);
       // A missing job refuses the whole batch, so what is not found here is the run of an earlier copy.
       return { type: 'failed', error, ...(outcome.code === 'not-found' ? { isRepeated: true } : {}) };
     });

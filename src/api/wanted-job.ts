@@ -1,5 +1,5 @@
 /** A job as a client wants it: read from its document, checked, and with what the put should warn of. */
-import { CodedError } from '../base/errors.ts';
+import type { CodedError } from '../base/errors.ts';
 import { decodeText } from '../base/text.ts';
 import { CATCH_UP_WINDOW_MS } from '../jobs/catch-up.ts';
 import type { Field } from '../jobs/field.ts';
@@ -19,7 +19,7 @@ import { hasTimesOfZone } from './document-times.ts';
 import { type DocumentContext, readJobDocument } from './job-document.ts';
 import { parseJson, shorten } from './json-text.ts';
 import { receiverWarnings } from './message-operations.ts';
-import { invalid } from './problem.ts';
+import { invalid, RefusalError } from './problem.ts';
 
 import { secretWarnings } from './secret-operations.ts';
 import { withFieldNames } from './unknown-fields.ts';
@@ -128,7 +128,7 @@ export function refusalOf(
   { code, message, field }: Omit<Refusal, 'type'>,
   parents = startsBy(full).parents,
 ): CodedError {
-  if (code !== 'invalid') return new CodedError(code, message);
+  if (code !== 'invalid') return new RefusalError(code, message);
   const fault =
     field !== undefined
       ? {

@@ -16,6 +16,7 @@ import { isPlainJob, jobAnswer, writeJob, writePause } from './job-json.ts';
 import { OPERATIONS, QUERY_EVERYWHERE } from './operation-table.ts';
 import { readToCome } from './past-time.ts';
 import { readExpected, withStoredJob } from './preconditions.ts';
+import { RefusalError } from './problem.ts';
 import { fault, readFields, readJobsQuery, readLimitChange, readMetadata } from './query.ts';
 import { indexHeader, zoneWarning } from './read-operations.ts';
 import { tailOf } from './read-output.ts';
@@ -161,7 +162,7 @@ export async function submit(
 
 /** Throws what was refused. */
 export function done<Type extends Result['type']>(result: Submitted, type: Type) {
-  if (result.type === 'refused') throw new CodedError(result.code, result.message);
+  if (result.type === 'refused') throw new RefusalError(result.code, result.message);
   assert(result.type === type, `a result of another kind: ${result.type}`);
   return result as Extract<Submitted, { readonly type: Type }>;
 }
