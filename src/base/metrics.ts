@@ -1,20 +1,20 @@
-/** All measurements of Carillon: names, labels and words are a contract with those who alert on them. */
+/** The table of all metrics. Names, labels and label values are a public contract, because alerts depend on them. */
 
 export interface MetricRow {
   readonly kind: 'counter' | 'gauge' | 'histogram';
   readonly help: string;
-  /** What its values say to those who watch them, for the reference. */
+  /** How to interpret the metric. Shown in the reference. */
   readonly advice: string;
   readonly labels: readonly string[];
-  /** Upper bounds, of histograms only. */
+  /** Upper bounds of a histogram's buckets. */
   readonly buckets?: readonly number[];
-  /** A counter of what is stored: it does not begin at 0 with the process. */
+  /** A counter kept in the state, which does not restart at 0 with the process. */
   readonly isStored?: true;
-  /** A gauge that is 1 while something is so, and absent afterwards: StatsD, which keeps the last value, gets a 0 then. */
+  /** A gauge that is 1 or absent. StatsD keeps the last value, so it is sent a 0 when the series disappears. */
   readonly endsAtZero?: true;
 }
 
-/** Each thread of a node may have these, so they always carry the label `thread`, whichever threads have answered. */
+/** Any thread may report these, so they always have a `thread` label, however many threads responded. */
 export const OF_EACH_THREAD: ReadonlySet<string> = new Set([
   'carillon_invalid_frames_total',
   'carillon_unsent_frames_total',
@@ -42,201 +42,197 @@ function histogram(buckets: readonly number[], help: string, advice: string, ...
 export const METRICS: Readonly<Record<string, MetricRow>> = {
   carillon_lateness_seconds: histogram(
     SLOW,
-    'From the nominal time of a fire to the start of an attempt.',
-    'how late runs by schedule started. Above a second: slots are short, or the machine is busy',
+    "Delay from a run's scheduled time to the start of an attempt.",
+    'above a second, there are too few slots or the machine is busy',
   ),
   carillon_fires_total: counter(
-    'Nominal times by what became of them.',
-    'alert on `missed`: `no-target` says no node or no slot in time, `window-passed` a stop of more than a minute, `shed` far too much waiting work, or disks that are nearly full, `restored` a time after the backup that was restored. `skipped` is wanted, but much `overlap` says that a job runs longer than its interval',
+    'Scheduled times by outcome.',
+    'alert on `missed`. Reasons: `no-target`, no node or slot was free in time; `window-passed`, an outage of more than a minute; `shed`, far too many waiting runs or nearly full disks; `restored`, the time fell after the backup that was restored. `skipped` is intentional, but frequent `overlap` means that a job runs longer than its interval',
     'outcome',
     'reason',
   ),
   carillon_server_fires_total: counter(
-    'The same, counted by each server: they agree, and one that lives on tells of what its dead leader did last.',
-    'the same, counted by each server, also of what a leader did just before it died: alert on the `max` over the servers',
+    'Scheduled times by outcome, counted by every server.',
+    'includes what a leader did just before it died. Alert on the `max` across servers',
     'outcome',
     'reason',
   ),
   carillon_runs_total: counter(
-    'Finished runs by their final outcome.',
-    'how runs ended after all retries, on all their nodes. A run counts once, however many attempts it took',
+    'Finished runs by final outcome.',
+    'a run counts once, after all retries on all its nodes',
     'outcome',
   ),
   carillon_server_runs_total: counter(
-    'Finished runs by their final outcome, counted by each server.',
-    'the same, counted by each server, also for a leader that died: alert on the `max` over the servers for `failed` and `partially-failed`',
+    'Finished runs by final outcome, counted by every server.',
+    'includes what a leader did just before it died. Alert on the `max` across servers for `failed` and `partially-failed`',
     'outcome',
   ),
   carillon_executions_total: counter(
     'Finished executions by outcome.',
-    'attempts: a run with retries counts several times. Alert on `lost`; `refused` attempts are placed again',
+    'counts every attempt, including retries. Alert on `lost`; `refused` attempts are reassigned',
     'outcome',
   ),
   carillon_late_finishes_total: counter(
-    'Results that came for executions which nobody knew any more.',
-    'results for executions that were closed or deleted. A few after a crash are normal',
+    'Results received for executions that were already closed or deleted.',
+    'a few are normal after a crash',
   ),
   carillon_internal_errors_total: counter(
-    'Internal errors of the scheduler that were contained.',
-    'changes that were rolled back because of a bug in Carillon. The log has the stack trace',
+    'Internal scheduler errors that were contained.',
+    'a change was rolled back because of a bug in Carillon. The log has the stack trace',
   ),
   carillon_quarantined_jobs: gauge(
-    'Jobs that are quarantined after an internal error.',
-    'jobs that start no runs until `carillon job unquarantine` releases them',
+    'Jobs quarantined after an internal error.',
+    'these jobs start no runs until `carillon job unquarantine` releases them',
   ),
   carillon_job_status: {
     ...gauge(
-      'How the last run of a job ended; always 1.',
-      'only with `--job-metrics`, as those below: `success`, `failed` or `partially_failed`. Shown by the leader',
+      "Outcome of a job's last run; always 1.",
+      '`success`, `failed` or `partially_failed`. Reported by the leader, and only with `--job-metrics`, like the next two',
       'job_name',
       'status',
     ),
     endsAtZero: true,
   },
   carillon_job_last_success_timestamp_seconds: gauge(
-    'When a run of the job last succeeded, seconds since 1970.',
-    'alert on jobs that matter: `time() - carillon_job_last_success_timestamp_seconds{job_name="backup"} > 90000`',
+    "Unix time of the job's last successful run.",
+    'alert on important jobs: `time() - carillon_job_last_success_timestamp_seconds{job_name="backup"} > 90000`',
     'job_name',
   ),
   carillon_job_last_run_duration_seconds: gauge(
-    'From the first start to the last end of the run that ended last.',
-    'a job that takes longer and longer will overlap some day',
+    "Duration of the job's last finished run, from its first start to its last end.",
+    'a job that keeps getting slower will eventually overlap',
     'job_name',
   ),
   dkron_job_executions_succeeded_total: counter(
-    'Runs of a job that succeeded, by the name that Dkron gives it.',
-    'only with `--dkron-metrics`, for as many jobs as `--job-metrics` says. Shown by the leader, so a sum over the servers is right',
+    "Successful runs per job, under Dkron's metric name.",
+    'only with `--dkron-metrics`, for as many jobs as `--job-metrics` allows. Only the leader reports it, so it can be summed across servers',
     'job_name',
   ),
   dkron_job_executions_failed_total: counter(
-    'Runs of a job that failed, by the name that Dkron gives it.',
-    'as the one above',
+    "Failed runs per job, under Dkron's metric name.",
+    'see the previous metric',
     'job_name',
   ),
-  carillon_jobs: gauge('Jobs that are stored.', 'jobs that are stored'),
-  carillon_pending_runs: gauge(
-    'Runs that wait for a slot.',
-    'runs that wait for a slot. A number that stays says that slots are short',
-  ),
+  carillon_jobs: gauge('Number of stored jobs.', 'an unexpected drop means that jobs were deleted'),
+  carillon_pending_runs: gauge('Runs waiting for a slot.', 'if it stays above 0, there are too few slots'),
   carillon_delayed_runs: gauge(
-    'Runs that begin later.',
-    'runs that begin later, and keys that are taken for a time; the cluster takes 2,000,000',
+    'Delayed runs.',
+    "includes deduplication keys that are held for a time. The cluster's limit is 2,000,000",
   ),
   carillon_oldest_pending_run_seconds: gauge(
-    'How long the oldest run has waited for a place.',
-    'shown by the leader, 0 on the others, without backfills and paused jobs. Accepted runs are not given up, so alert on a long wait',
+    'How long the oldest pending run has waited for a slot.',
+    'reported by the leader (0 elsewhere); excludes backfills and paused jobs. Accepted runs do not expire, so alert on a long wait',
   ),
 
   carillon_node_up: gauge(
-    '1 for a node that is alive, 0 for one that has failed.',
-    'all nodes as the leader sees them, agents without HTTP among them, with the version of each. Nodes that were stopped in order are not shown',
+    '1 if the node is alive, 0 if it has failed.',
+    'every node as the leader sees it, including agents without HTTP. Nodes that shut down gracefully are omitted',
     'node_name',
     'kind',
     'version',
   ),
-  carillon_build_info: gauge(
-    'The version of this node; always 1.',
-    'during an upgrade: who has the new one',
-    'version',
-  ),
+  carillon_build_info: gauge('The version of this node; always 1.', 'shows which nodes have been upgraded', 'version'),
   carillon_cluster_info: gauge(
     'The cluster of this node; always 1.',
-    'join it where one Prometheus asks several clusters, as the [alerts](alerts.md) do: `… * on (job, instance) group_left (cluster_name) carillon_cluster_info`. `kind`: `server` or `agent`',
+    'join on it if one Prometheus scrapes several clusters, as the [alerts](alerts.md) do: `… * on (job, instance) group_left (cluster_name) carillon_cluster_info`. `kind` is `server` or `agent`',
     'cluster_name',
     'kind',
   ),
 
   carillon_backup_age_seconds: gauge(
-    'Time since the newest backup on the schedule of the servers.',
-    'only with `--backup-dir`, as the two below, and shown by the leader',
+    'Time since the latest scheduled backup.',
+    'reported by the leader, and only with `--backup-dir`, like the next two',
   ),
-  carillon_backup_bytes: gauge('Size of that backup.', 'a size that falls by much: somebody has deleted jobs'),
+  carillon_backup_bytes: gauge('Size of the latest scheduled backup.', 'a large drop suggests that jobs were deleted'),
   carillon_backup_late_seconds: gauge(
-    'How long a backup has been overdue, 0 if the newest is in time.',
-    'alert if it is above an hour: the log of the leader says why',
+    'How long the scheduled backup is overdue; 0 if it is on time.',
+    "alert above an hour. The leader's log has the cause",
   ),
 
   carillon_data_bytes: gauge(
-    'Size of the parts of the data directory.',
-    'measured each minute. `log`: the Raft log; `state`: jobs and runs; `output`: outputs of jobs; `results`: what this node has run',
+    'Size of each part of the data directory.',
+    "measured every minute. `log`: the Raft log; `state`: jobs and runs; `output`: job output; `results`: this node's execution results",
     'part',
   ),
   carillon_messages_due: gauge(
-    'Messages that wait for their receivers.',
-    'messages about jobs, and outputs for processors, that are on their way or tried again. The same on each server',
+    'Notifications awaiting delivery.',
+    'includes retries, and output due for processors. The same on every server',
   ),
   carillon_oldest_message_seconds: gauge(
-    'How long the oldest message has waited for its receivers.',
-    'shown by the leader, 0 on the others. Above some minutes: a receiver does not accept messages, as `carillon message list` says',
+    'Age of the oldest notification awaiting delivery.',
+    'reported by the leader (0 elsewhere). Above a few minutes, a receiver is failing: see `carillon message list`',
   ),
   carillon_messages_undelivered_total: {
-    ...counter('Messages that were given up.', 'the same on each server. Somebody was not told of a job: alert on it'),
+    ...counter('Notifications that were abandoned undelivered.', 'the same on every server. Alert on any increase'),
     isStored: true,
   },
 
-  carillon_disk_size_bytes: gauge('Size of the disk of the data directory.', 'for the share that is free'),
+  carillon_disk_size_bytes: gauge(
+    'Size of the disk that holds the data directory.',
+    'use it to compute the free fraction',
+  ),
   carillon_disk_free_bytes: gauge(
-    'Room that is left on the disk of the data directory.',
-    'room on the disk of the data directory: see a disk that fills up',
+    'Free space on the disk that holds the data directory.',
+    'alert well before the disk is full',
   ),
   carillon_disk_free_files: gauge(
-    'Files (inodes) that can still be made there, where the file system counts them.',
-    'files (inodes) that can still be made there; absent where the file system does not count them',
+    'Free inodes on the disk that holds the data directory.',
+    'absent if the file system does not count inodes',
   ),
   carillon_clock_ahead_seconds: gauge(
-    'How far the clock of this leader is ahead of most servers’, 0 while they agree.',
-    'how far the clock of the leader is from those of most servers, which then count; 0 while they agree within 10 s',
+    "How far the leader's clock is ahead of the majority of servers.",
+    "0 while the skew is within 10 s. Beyond that, the leader uses the majority's time",
   ),
 
-  carillon_raft_leader: gauge('1 while this server leads, else 0.', '1 on the leader. No server with 1: nothing fires'),
-  carillon_raft_term: gauge(
-    'The Raft term that this server is in.',
-    'a term that keeps rising says that elections do not last',
+  carillon_raft_leader: gauge(
+    '1 if this server is the leader, otherwise 0.',
+    'if no server reports 1, no runs are scheduled',
   ),
+  carillon_raft_term: gauge("This server's current Raft term.", 'a term that keeps rising means repeated elections'),
   carillon_servers_removed_total: counter(
-    'Servers that this leader removed because they were gone for too long.',
-    'servers that this leader removed by `--remove-gone-after`: find out why they were gone',
+    'Unreachable servers that this leader removed automatically.',
+    'see `--remove-gone-after`. Find out why the server was unreachable',
   ),
   carillon_state_comparisons_total: counter(
-    'Comparisons of the state of this server with that of another one, at the same entry.',
-    "this server's state beside that of another one, about every ten seconds for each. Alert on `different`: see a state that is wrong",
+    "Comparisons of this server's state with another server's at the same log index.",
+    'about one every ten seconds per server. Alert on `different`, which means state divergence',
     'outcome',
   ),
   carillon_raft_fsync_seconds: histogram(
     FAST,
-    'Synced writes of the Raft log.',
-    'each write waits for it. Above 50 ms: the disk is too slow',
+    'Duration of synced writes to the Raft log.',
+    'every write waits for one. Above 50 ms, the disk is too slow',
   ),
   carillon_raft_commit_index: gauge(
     'The highest log index known to be committed.',
-    'the distance is work that waits for the state machine; it should be near 0',
+    "its lead over the applied index is the state machine's backlog, and should be near 0",
   ),
   carillon_raft_applied_index: gauge(
-    'The highest log index that the state shows.',
-    'the distance is work that waits for the state machine; it should be near 0',
+    'The highest log index applied to the state.',
+    'should stay close to the commit index',
   ),
   carillon_raft_proposals_total: counter(
-    'Commands that were proposed here, by what became of them.',
-    'refused ones: too much at once, or no leader',
+    'Commands proposed on this server, by outcome.',
+    'refusals mean overload or no leader',
     'outcome',
   ),
   carillon_invalid_frames_total: counter(
-    'Frames between nodes that were dropped unread.',
-    'frames between nodes that were dropped unread: a wrong key, another cluster, damage, a former life, one that came already (`replay`)',
+    'Frames from other nodes that were rejected.',
+    'causes include a wrong key, another cluster, corruption, an earlier boot, or a duplicate (`replay`)',
     'reason',
   ),
   carillon_unsent_frames_total: counter(
-    'Frames dropped because NATS was away or did not read.',
-    'frames dropped because NATS was away, or did not read (`congested`)',
+    'Frames dropped because NATS was unreachable or congested.',
+    '`away`: the node was disconnected; `congested`: NATS was not reading from the connection',
     'reason',
   ),
   carillon_oversized_frames_total: counter(
-    'Frames larger than NATS carries, dropped.',
-    "frames above NATS's `max_payload`: raise it, and start NATS again, since nodes hear of it when they connect",
+    'Frames dropped for exceeding the NATS payload limit.',
+    'raise `max_payload` and restart NATS, since nodes learn the limit only when they connect',
   ),
   carillon_nats_connected: gauge(
-    '1 while the connection to NATS stands, else 0.',
-    '0: away. `api`: the NATS API; `raft`, `bulk`, `exec`: the way to the other nodes',
+    '1 if the NATS connection is up, otherwise 0.',
+    '`api` serves the NATS API; `raft`, `bulk` and `exec` carry traffic between nodes',
     'connection',
   ),
   carillon_nats_messages_buffered: gauge(
@@ -254,92 +250,88 @@ export const METRICS: Readonly<Record<string, MetricRow>> = {
   ),
 
   carillon_slots: gauge(
-    'Slots for executions on this node by state.',
-    '`free` at 0 for long: raise `--slots`, or spread the jobs',
+    'Execution slots on this node, by state.',
+    'if `free` stays at 0, raise `--slots` or spread the jobs',
     'state',
   ),
   carillon_outbox_entries: gauge(
     'Results that this node holds until a committed entry acknowledges them.',
-    'results that no committed entry has acknowledged, and outputs above 4 KiB that fewer than two servers hold. It should fall to 0; at 50,000, or 256 MB, the node refuses work. Outputs of committed results that one server holds go first, so they are never the reason',
+    'includes outputs above 4 KiB that fewer than two servers have. It should return to 0; at 50,000 entries or 256 MB the node refuses work. Outputs of committed results that one server has are evicted first, so they never cause that',
   ),
 
   carillon_statsd_packets_total: counter(
-    'Packets of metrics for StatsD.',
-    '`dropped`: the name of the server cannot be resolved, the network is away, or there are more than 2,000 packets in 10 s. Nobody knows whether a packet that was sent arrives',
+    'StatsD packets, by outcome.',
+    '`dropped`: the host cannot be resolved, the network is down, or there were more than 2,000 packets in 10 s. `sent` does not guarantee arrival',
     'outcome',
   ),
 
   carillon_traces_total: counter(
-    'Runs whose traces were sent to a collector of OpenTelemetry.',
-    'counted by the leader. `refused`: the collector does not want them, as the log says; while it is away, traces wait until the leader changes',
+    'Runs whose traces were sent to an OpenTelemetry collector.',
+    'counted by the leader. `refused`: the collector rejected them; see the log. While it is unreachable, traces are queued until the leader changes',
     'outcome',
   ),
   carillon_trace_spans_rejected_total: counter(
-    'Spans that the collector has left out of traces it took.',
-    'counted by the leader; the log has the reason of the first ones',
+    'Spans that the collector rejected from traces that it otherwise accepted.',
+    'counted by the leader. The log has the reason for the first ones',
   ),
 
-  carillon_thread_up: gauge(
-    '1 for a thread that answers, else 0.',
-    '0: the thread did not answer within a second',
-    'thread',
-  ),
+  carillon_thread_up: gauge('1 if the thread responds, otherwise 0.', '0 means no response within a second', 'thread'),
   carillon_thread_restarts_total: counter(
-    'Always absent: a thread that fails ends the process.',
-    'has no value: a thread that fails ends the process',
+    'Always absent: a failed thread stops the process.',
+    'never has a value',
     'thread',
   ),
   carillon_event_loop_delay_seconds: gauge(
-    'The longest delay of the event loop in the last half minute, or since the last reading if that is longer ago.',
-    'how late a timer ran at most. Above 0.1: something blocks the thread, or the machine is busy',
+    'Longest event loop delay in the last 30 s, or since the last scrape if that is longer ago.',
+    'above 0.1, something is blocking the thread or the machine is busy',
     'thread',
   ),
   carillon_mailbox_depth: gauge(
-    'Messages that wait for an actor.',
-    'a depth that stays says which actor cannot keep up',
+    'Messages queued for an actor.',
+    'a depth that stays high shows which actor cannot keep up',
     'actor',
   ),
   carillon_message_age_seconds: histogram(
     FAST,
-    'Age of the oldest message that waits for an actor, at each reading.',
-    'how long messages waited',
+    'Age of the oldest message queued for an actor, sampled at each scrape.',
+    'high values show which actor cannot keep up',
     'actor',
   ),
   carillon_actor_restarts_total: counter(
-    'Always absent: an actor that fails ends the process.',
-    'has no value: an actor that fails ends the process',
+    'Always absent: a failed actor stops the process.',
+    'never has a value',
     'actor',
   ),
   carillon_dead_letters_total: counter(
-    'Messages that reached nobody.',
-    'messages to actors that have gone; some at each stop',
+    'Messages sent to actors that have stopped.',
+    'a few are normal at shutdown',
     'actor',
   ),
 
   carillon_requests_total: counter(
-    'Requests of clients by door, operation and status.',
+    'Client requests by interface, operation and status.',
     'alert on 5xx',
     'door',
     'operation',
     'status',
   ),
   carillon_http_certificate_days: gauge(
-    'Days until the certificate of HTTPS expires; below 0 once it has.',
-    'only with `--http-tls-cert`. Alert below 7: whoever renews the file has not done so',
+    'Days until the HTTPS certificate expires; negative once it has expired.',
+    'only with `--http-tls-cert`. Alert below 7: the certificate has not been renewed',
   ),
   carillon_http_unauthorized_total: counter(
-    'Requests by HTTP that were refused for want of the right token.',
-    'requests without the right token. A few: a client that was forgotten when the token changed; the log names its address. Many: somebody guesses',
+    'HTTP requests rejected for a missing or invalid token.',
+    'a few suggest a client with an outdated token, whose address is in the log. Many suggest token guessing',
   ),
   carillon_forbidden_total: counter(
-    'Calls with a known token that may not do what they ask for.',
-    'calls that a known token may not do; the log names the token',
+    'Requests with a valid token that lacked permission.',
+    'the log shows which token',
     'operation',
   ),
   carillon_request_seconds: histogram(
     SLOW,
-    'How long requests took; runs include their wait.',
-    '`run` includes the wait for the run',
+    'Request duration.',
+    'for `run`, includes the time spent waiting for the run',
     'door',
     'operation',
   ),

@@ -87,11 +87,11 @@ function addProcess(registry: Registry): void {
   const add = (name: string, help: string, read: () => number): void => {
     const metric: Gauge = new Gauge({ name, help, registers: [registry], collect: () => metric.set(read()) });
   };
-  add('process_resident_memory_bytes', 'Memory that the process holds.', () => process.memoryUsage.rss());
-  add('process_start_time_seconds', 'When the process started, seconds since 1970.', () => STARTED_SECONDS);
+  add('process_resident_memory_bytes', 'Resident memory of the process.', () => process.memoryUsage.rss());
+  add('process_start_time_seconds', 'Unix time at which the process started.', () => STARTED_SECONDS);
   const cpu: Counter = new Counter({
     name: 'process_cpu_seconds_total',
-    help: 'Processor time of the process, user and system.',
+    help: 'User and system CPU time of the process.',
     registers: [registry],
     collect() {
       const { user, system } = process.cpuUsage();
