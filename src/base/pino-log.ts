@@ -1,7 +1,4 @@
-/**
- * Implements `Log` with pino: JSON lines, or readable lines on a terminal. Writes are synchronous, so a crash loses
- * none.
- */
+/** Implements `Log` with pino: JSON, or readable lines on a terminal. Writes are synchronous, to survive a crash. */
 import { isatty } from 'node:tty';
 import { type DestinationStream, destination, type Logger, pino } from 'pino';
 import type { Log, LogFields } from './telemetry.ts';

@@ -3,9 +3,7 @@ import type { Clock } from './time.ts';
 
 const MINUTE_MS = 60_000;
 
-/**
- * Limits the lines of one level to `perMinute`; the first line of the next minute reports how many were omitted. The other levels pass.
- */
+/** Limits one log level to `perMinute` lines. The first line of the next minute reports how many were omitted. */
 export function rateLimited(log: Log, clock: Clock, perMinute: number, level: Window['level'] = 'warn'): Log {
   return limit(log, { clock, perMinute, level, sinceMs: Number.NEGATIVE_INFINITY, count: 0, omitted: 0 });
 }

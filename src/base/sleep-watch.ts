@@ -11,10 +11,7 @@ export class SleepWatch {
   #offsetMs = Number.POSITIVE_INFINITY;
   #awakeSinceMs = Number.NEGATIVE_INFINITY;
 
-  /**
-   * Returns the monotonic time since which there was no suspend. Call regularly, so that small corrections do not add
-   * up.
-   */
+  /** Returns the monotonic time of the last wake-up. Call regularly, so that small corrections do not add up. */
   awakeSinceMs(clock: { readonly now: () => number; readonly monotonic: () => number }): number {
     const nowMs = clock.monotonic();
     const offsetMs = clock.now() - nowMs;

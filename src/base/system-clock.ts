@@ -24,9 +24,7 @@ export function runLooseTimers(): void {
   for (const timer of due) timer.run();
 }
 
-/**
- * The real clock. Leases rely on a timer never firing early, even by a fraction of a millisecond, unless it is loose.
- */
+/** The real clock. Leases rely on a timer never firing even slightly early, unless it is loose. */
 export class SystemClock implements Clock {
   readonly #isUnref: boolean;
 

@@ -46,9 +46,7 @@ export function trustedAuthorities(): Authorities {
   return newest;
 }
 
-/**
- * Returns a string that changes whenever the file, or a directory's listing, changes; '' if the path does not exist.
- */
+/** Returns a string that changes with the file or a directory's listing; '' if the path does not exist. */
 export function fileStamp(path: string): string {
   const stat = statSync(path, { throwIfNoEntry: false });
   return stat === undefined ? '' : `${stat.ino} ${stat.size} ${stat.mtimeMs}`;
@@ -64,9 +62,7 @@ function trustedPaths(): readonly string[] {
   return [trustedFile(process.env), extra ?? '', ...(folders ?? '').split(':')].filter((path) => path !== '');
 }
 
-/**
- * An unreadable path is not fatal, but it is reported here, since the resulting TLS errors would not reveal the cause.
- */
+/** Warns of an unreadable path, since the resulting TLS errors would not reveal the cause. */
 function textsIn(path: string): readonly string[] {
   try {
     if (!statSync(path).isDirectory()) return [readFileSync(path, 'latin1')];

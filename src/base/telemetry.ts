@@ -1,7 +1,4 @@
-/**
- * The logging and metrics ports. The log fields `job`, `run`, `execution`, `node` and `term` have these names
- * everywhere.
- */
+/** The log and metrics ports. The fields `job`, `run`, `execution`, `node` and `term` are named alike everywhere. */
 export type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>;
 
 /** In production, `pino-log.ts` implements this with JSON lines on stderr. */

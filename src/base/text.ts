@@ -18,10 +18,7 @@ export function decodeText(bytes: Uint8Array, what: string): string {
   }
 }
 
-/**
- * Throws `invalid`, with the line and column if V8 provides them. `before` is the text that precedes `text` in its
- * file.
- */
+/** Throws `invalid`, with line and column if V8 provides them. `before` is what precedes `text` in its file. */
 export function parseJsonText(text: string, what: string, before = ''): unknown {
   if (text.trim() === '') throw new CodedError('invalid', `${what} is empty: write a JSON object`);
   try {
@@ -71,9 +68,7 @@ export function parseJsonTexts(text: string, what: string): readonly ParsedText[
   });
 }
 
-/**
- * Input always starts with an ASCII character, so a zero byte next to it indicates UTF-16 without a byte-order mark.
- */
+/** Input starts with an ASCII character, so an adjacent zero byte indicates UTF-16 without a byte-order mark. */
 function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';
   if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return 'utf-16be';

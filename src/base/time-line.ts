@@ -9,10 +9,7 @@ export interface TimerOwner {
   isDropped: boolean;
 }
 
-/**
- * Virtual time, which advances only on request. Timers run in order of due time and then of creation, so execution is
- * deterministic.
- */
+/** Deterministic virtual time that advances only on request. Timers run by due time, then by creation order. */
 export class TimeLine {
   nowMs = 0;
   pending = 0;

@@ -324,10 +324,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     if (leader !== null) for (const pending of this.#pending.values()) this.#send(pending);
   }
 
-  /**
-   * Ensures a deadline check by `atMs`. One timer replaces polling: most requests finish first, and long waits cost
-   * nothing.
-   */
+  /** Ensures a deadline check by `atMs`. A single timer avoids polling, so long waits cause no wake-ups. */
   #lookBy(atMs: number): void {
     if (atMs >= this.#lookAtMs) return;
     const nowMs = this.#context.clock.monotonic();

@@ -35,10 +35,7 @@ export function openNatsConnection(options: NatsConnectionOptions): NatsConnecti
   return new NatsConnection(options);
 }
 
-/**
- * The smallest usable `max_payload`. A log entry can be 512 KiB, and one that does not fit in a frame would block the
- * log forever.
- */
+/** Minimum `max_payload`. A log entry can be 512 KiB, and one that fits in no frame would block the log forever. */
 export const PAYLOAD_BYTES_MIN = 640 * 1024;
 
 const NOT_YET = 'it has not been reached yet';
@@ -103,9 +100,7 @@ export class NatsConnection {
     return this.#closing.signal.aborted;
   }
 
-  /**
-   * Drops and counts a message that cannot be sent now. If there is no subscriber, NATS sends status 503 to `reply`.
-   */
+  /** Drops and counts a message that cannot be sent now. With no subscriber, NATS sends a 503 to `reply`. */
   publish(subject: string, payload: Uint8Array, reply?: string): void {
     const client = this.#client;
     // `info` is undefined during a reconnect, which can start just before the disconnect event arrives.

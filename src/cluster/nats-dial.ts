@@ -1,6 +1,4 @@
-/**
- * Replaces the NATS library's `connect`, working around bugs that lose connections, leak memory or crash the process.
- */
+/** Replaces the NATS library's `connect`, working around bugs that lose connections, leak memory or crash. */
 import { once } from 'node:events';
 import { createConnection, type Socket } from 'node:net';
 import { type SecureContextOptions, TLSSocket } from 'node:tls';

@@ -18,9 +18,7 @@ export interface Peer {
 export const PEERS_MAX = 4096;
 /** More incarnations than this in the starting stage indicate a crash loop or garbage. */
 export const STARTING_MAX = 256;
-/**
- * No message is delayed this long. If a newer boot has been silent for longer, an older boot that speaks replaces it.
- */
+/** Longer than any message delay. After a newer boot has been silent this long, an older one may replace it. */
 const GONE_MS = 16_000;
 
 /**

@@ -25,9 +25,7 @@ export interface Transport {
    * there was no subscriber, which proves that the frame will never be delivered. No call does not prove delivery.
    */
   send(to: string, channel: Channel, body: Uint8Array, onUnheard?: () => void): void;
-  /**
-   * Records a boot that was learned elsewhere, so that frames to the node are no longer addressed to an earlier one.
-   */
+  /** Records a boot learned elsewhere, so that frames to the node are not addressed to an earlier one. */
   recordBoot(nodeId: string, boot: number): void;
   /** Sends to every subscribed node of the cluster, including the sender. */
   broadcast(channel: 'leader', body: Uint8Array): void;

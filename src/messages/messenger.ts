@@ -84,10 +84,7 @@ export class MessageSender implements Pick<Messenger, 'onSubscriptions' | 'send'
     tell(wishesOf(this.#post));
   }
 
-  /**
-   * A retry uses `only` rather than the current rules, so that a rule change cannot make a failed delivery look
-   * successful.
-   */
+  /** A retry uses `only`, not the current rules, so that a rule change cannot hide a failed delivery. */
   async send(message: Message, only: readonly string[] | null): Promise<readonly Undelivered[]> {
     const letter = writeLetter(message, this.#sender);
     const sent = await this.#sendTo(only ?? recipientsOf(this.#post, message), letter, this.#lanes);

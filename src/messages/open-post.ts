@@ -97,9 +97,7 @@ interface DkronSettings {
 /** The event types that Dkron treats as the end of an execution. */
 const ENDS = ['succeeded', 'failed'] as const;
 
-/**
- * Converts Dkron's settings to rules. Each receiver is named after its setting, since delivery errors show the name.
- */
+/** Converts Dkron's settings to rules. Receivers are named after their settings, for use in delivery errors. */
 function dkronRules(settings: DkronSettings): JsonMap {
   const { webhookEndpoint, webhookPayload, webhookHeaders, cronitorEndpoint } = settings;
   const { preWebhookEndpoint, preWebhookPayload, preWebhookHeaders } = settings;

@@ -35,9 +35,7 @@ interface Nodemailer {
   createTransport(options: object): { sendMail(mail: object): Promise<unknown> };
 }
 
-/**
- * From RFC 5321, section 4.5.3.2. For other replies, nodemailer waits the ten minutes that the message data may take.
- */
+/** From RFC 5321, section 4.5.3.2. For other replies, nodemailer waits the ten minutes allowed for message data. */
 const GREETING_MS = 5 * 60_000;
 
 export async function sendMail(server: MailServer, mail: Mail, signal: AbortSignal): Promise<void> {
@@ -85,9 +83,7 @@ export async function sendMail(server: MailServer, mail: Mail, signal: AbortSign
   });
 }
 
-/**
- * A permanent rejection of the recipient or content. A rejected login or sender is retried, as the settings may change.
- */
+/** A permanent rejection of the recipient or content. Login and sender errors are retried: settings may change. */
 function isFinal(error: unknown): boolean {
   const { permanent, command = '' } = error as { readonly permanent?: boolean; readonly command?: string };
   return permanent === true && ['RCPT TO', 'DATA'].includes(command);

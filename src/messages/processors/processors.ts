@@ -21,9 +21,7 @@ const DONE_BY: { readonly [Name in ProcessorName]: Processor<OptionsOf<Name>> } 
   http: sendByHttp,
 };
 
-/**
- * `given` holds the job's options. Returns null for an unknown or misconfigured processor; saving the job warned of it.
- */
+/** Returns null for an unknown or misconfigured processor, which caused a warning when the job was saved. */
 export function openProcessor(name: string, given: Readonly<Record<string, string>>): OpenProcessor | null {
   if (!isProcessor(name)) return null;
   const read = readProcessor(name, PROCESSORS[name], given);

@@ -9,10 +9,7 @@ import type { Result } from './processor.ts';
  */
 const LINE_BYTES_MAX = 900;
 
-/**
- * Writes each line to syslog, prefixed with the job name. Uses the `logger` command, because Node cannot write to Unix
- * datagram sockets.
- */
+/** Logs each line after the job name. Uses the `logger` command, since Node lacks Unix datagram sockets. */
 export async function writeSyslog(
   { socket }: { readonly socket: string },
   { execution, output }: Result,

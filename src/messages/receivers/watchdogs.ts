@@ -1,7 +1,4 @@
-/**
- * Heartbeat monitors (dead man's switches): services that alert if a run's ping is missing, even if the whole cluster
- * is down.
- */
+/** Heartbeat monitors (dead man's switches), which alert on a missing ping even if the whole cluster is down. */
 import { sha256Hex } from '../../base/hash.ts';
 import type { Happening } from '../../jobs/happening.ts';
 import { addressTemplate } from '../../jobs/options/message-variables.ts';
