@@ -1,5 +1,6 @@
 /** The jobs that start a job, and those that it starts, with how they are joined. The names come from the answers of all that are near. */
-import type { End, StartsBy } from '../src/jobs/starts-by.ts';
+import type { End } from '../src/jobs/after-jobs.ts';
+import type { StartsBy } from '../src/jobs/starts-by.ts';
 
 /** The nearest ones are shown. */
 export const JOBS_MAX = 50;

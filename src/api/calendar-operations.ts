@@ -3,7 +3,7 @@ import { CodedError, type Fault, noSuch } from '../base/errors.ts';
 import { CALENDAR_BYTES_MAX, CLOSURE, CLOSURES_MAX, readCalendar } from '../jobs/calendar.ts';
 import { callerText } from '../jobs/caller.ts';
 import { writeInstant } from '../jobs/instant.ts';
-import { RECORD_NAME, RECORD_NAME_PATTERN } from '../jobs/record-name.ts';
+import { RECORD_NAME, RECORD_NAME_PATTERN } from '../jobs/letters.ts';
 import type { RecordRow } from '../scheduler/state/records.ts';
 import type { Answer, ApiContext, Call } from './call.ts';
 import { parseJson, shorten } from './json-text.ts';

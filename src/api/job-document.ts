@@ -1,12 +1,12 @@
 /** From the document that a client sent to the job that is proposed: normalised once, here, and never again. */
 import type { Fault } from '../base/errors.ts';
 import { checkCronLine } from '../jobs/cron-parser-check.ts';
-import type { CronLine } from '../jobs/cron-text.ts';
 import type { Field } from '../jobs/field.ts';
 import { text } from '../jobs/field-kinds.ts';
 import type { Job, Json } from '../jobs/job.ts';
 import { checkJob, type JobCheckContext } from '../jobs/job-check.ts';
 import { JOB_DEFAULTS, JOB_FIELDS } from '../jobs/job-fields.ts';
+import type { CronLine } from '../jobs/month-days.ts';
 import type { Schedule } from '../jobs/schedule.ts';
 import { startsBy, startsByEvents } from '../jobs/starts-by.ts';
 import { oddAtWarnings, type TimingContext, withStoredSchedule } from '../jobs/timing.ts';

@@ -2,10 +2,9 @@
  * The score of some jobs: a line for each, with what became of its last nominal times and when the next ones are. One call
  * gives what a page or a report shows of many jobs at once.
  */
-import { nextDue } from '../jobs/catch-up.ts';
+import { lastRunMs, nextDue } from '../jobs/catch-up.ts';
 import { type WallClock, writeInstant } from '../jobs/instant.ts';
 import { type Lacking, missWords } from '../jobs/lack-words.ts';
-import { lastRunMs } from '../jobs/last-run.ts';
 import { heldUntilMs } from '../jobs/pause.ts';
 import { runsLeft } from '../scheduler/state/max-runs.ts';
 import type { FireView, JobView } from '../scheduler/state/views.ts';

@@ -5,8 +5,8 @@ import type { SecretBox } from '../cluster/secret-box.ts';
 import { callerText } from '../jobs/caller.ts';
 import { writeInstant } from '../jobs/instant.ts';
 import type { Job } from '../jobs/job.ts';
+import { RECORD_NAME } from '../jobs/letters.ts';
 import { configWithFields } from '../jobs/options/shell-fields.ts';
-import { RECORD_NAME } from '../jobs/record-name.ts';
 import { plainSecrets } from '../jobs/secrets/plain-secrets.ts';
 import {
   mentionsSecrets,

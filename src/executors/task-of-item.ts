@@ -1,5 +1,5 @@
+import { traceparentOf } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
-import { traceparentOf } from '../jobs/trace-ids.ts';
 import type { Task } from './executor.ts';
 import type { ExecuteItem } from './protocol.ts';
 import { openSecrets, type SecretOpener } from './secrets/open-secrets.ts';

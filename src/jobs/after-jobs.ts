@@ -1,6 +1,9 @@
 /** The job field `after`: the jobs that this one depends on, and the outcome required of each. */
 import { list } from './field-kinds.ts';
-import { ENDS, type End } from './starts-by.ts';
+
+/** The outcomes that a job can require of a parent. A missed or cancelled run satisfies none of them. */
+export const ENDS = ['succeeded', 'failed', 'ended'] as const;
+export type End = (typeof ENDS)[number];
 
 interface Parent {
   readonly name: string;

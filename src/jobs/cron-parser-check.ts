@@ -1,7 +1,7 @@
 /** Cross-checks our cron parser: the cron-parser package must read the normalised expression the same way. */
 import { type CronExpression, CronExpressionParser } from 'cron-parser';
 import { type Fault, messageOf } from '../base/errors.ts';
-import type { CronLine } from './cron-text.ts';
+import type { CronLine } from './month-days.ts';
 
 /**
  * Used only during request validation. cron-parser throws on dates that do not exist, but that is not an error here:

@@ -5,38 +5,17 @@
  */
 import type { Fault } from '../base/errors.ts';
 import { bitsBelow, type Sixty } from './bits.ts';
-import { cut, DAY_OF_MONTH, DAY_OF_WEEK, FIELDS, type Field, type FieldSet, readField } from './cron-field.ts';
-import type { MonthDays, MovingDay } from './month-days.ts';
-import { textOfMovingDay } from './moving-day-text.ts';
-
-/** A parsed cron expression, in local time. */
-export interface CronLine {
-  /** Canonical form: six fields (seven with years), with lists merged and names and `?` resolved. */
-  readonly text: string;
-  readonly seconds: Sixty;
-  readonly minutes: Sixty;
-  /** Bit n is hour n. */
-  readonly hours: number;
-  /** Bit n is day n + 1. */
-  readonly daysOfMonth: number;
-  /** Bit n is month n; January is 1. */
-  readonly months: number;
-  /** Bit n is weekday n; Sunday is 0. */
-  readonly weekdays: number;
-  /** Relative days such as `L` or `15W`, in addition to `daysOfMonth`. */
-  readonly movingDays: readonly MovingDay[];
-  /** Relative days such as `5L` or `5#3`, in addition to `weekdays`. */
-  readonly movingWeekdays: readonly MovingDay[];
-  /** Null means every year. */
-  readonly years: readonly number[] | null;
-  /**
-   * Whether a day matches if either its day of month or its weekday does, which is the case when both fields are
-   * restricted. If one is a star, or the weekday field starts with `+`, both must match.
-   */
-  readonly eitherDay: boolean;
-  /** Overrides the day, month and year fields once calendars have moved the scheduled days. */
-  readonly days?: MonthDays;
-}
+import {
+  cut,
+  DAY_OF_MONTH,
+  DAY_OF_WEEK,
+  FIELDS,
+  type Field,
+  type FieldSet,
+  readField,
+  textOfMovingDay,
+} from './cron-field.ts';
+import type { CronLine } from './month-days.ts';
 
 export type ParsedCronLine =
   | { readonly type: 'line'; readonly line: CronLine }

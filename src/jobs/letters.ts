@@ -63,3 +63,7 @@ const RANGES = [
   '2+e 2+5g 2m+x 8 xh+3 2+q 2+1 2 3 2+9 2+3 2*2 7 5 2*2 2+2 2+1 2 3 2*4 2+1 2 3+3 2+6 2+3*2 2 2+9 2+g 6+2 2+4 2+g',
   '3et+wyn x+3dp 3+4gd 3+5rk g+h9 1wj+f1 15v+3t6 6+6jt',
 ].join(' ');
+
+/** The syntax of token names and secret names. */
+export const RECORD_NAME_PATTERN = '[A-Za-z0-9][A-Za-z0-9_.-]{0,62}';
+export const RECORD_NAME = 'letters, digits, _, - and . after a letter or digit; at most 63';

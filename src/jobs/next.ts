@@ -10,6 +10,7 @@
  */
 import { unreachable } from '../base/errors.ts';
 import type { Schedule } from './schedule.ts';
+import { parseSchedule } from './schedule.ts';
 import { type CronLines, countWallSeconds, nextWallSecond, previousWallSecond } from './wall-lines.ts';
 import { stretchAt, stretchEndMs, stretchOffsetMs, stretchStartMs, type ZoneTable } from './zone.ts';
 
@@ -173,4 +174,13 @@ function standsForGap(
 /** Returns the first whole second strictly after an instant. */
 function secondAfter(instantMs: number): number {
   return Math.floor(instantMs / 1_000) * 1_000 + 1_000;
+}
+
+/** Returns the start of a scheduled time's day in the job's time zone. Parent runs (`after`) count from then on. */
+export function dayStartOf(context: ScheduleContext, nominalMs: number): number | null {
+  const midnight = parseSchedule('0 0 * * *');
+  if (midnight.type !== 'schedule') return null;
+  // A DST transition may skip or repeat midnight.
+  const clock = { ...context, clockChange: { missing: 'next', repeated: 'once' } } as const;
+  return previousInstant(midnight.schedule, clock, nominalMs);
 }

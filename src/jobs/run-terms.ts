@@ -1,5 +1,3 @@
-import type { Job } from './job-fields.ts';
-
 export const RUN_KEY_BYTES_MAX = 255;
 export const PRIORITY_MAX = 9;
 /** Ten years. */
@@ -32,7 +30,7 @@ export type OnSameKey = (typeof ON_SAME_KEY)[number];
 
 /** Fills in the job's defaults for the options that the request omits. */
 export function termsFor(
-  { delayMs, key, priority }: Pick<Job, 'delayMs' | 'key' | 'priority'>,
+  { delayMs, key, priority }: { readonly delayMs: number | null; readonly key: string; readonly priority: number },
   said: RunTerms = {},
 ): RunTerms {
   return {

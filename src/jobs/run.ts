@@ -1,5 +1,5 @@
 import type { InputValues } from './inputs.ts';
-import type { Job } from './job.ts';
+import type { Job } from './job-fields.ts';
 import { joinVariables, writeVariables } from './variables.ts';
 
 /** A manual run's overrides of its job. `executorConfig` contains only the options that differ. */

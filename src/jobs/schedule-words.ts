@@ -3,9 +3,8 @@
  * to Friday". The description is built from the parsed schedule, so it shows users how their text was understood.
  */
 import { unreachable } from '../base/errors.ts';
-import type { CronLine } from './cron-text.ts';
 import { writeInstant } from './instant.ts';
-import type { MovingDay } from './month-days.ts';
+import type { CronLine, MovingDay } from './month-days.ts';
 import type { Schedule } from './schedule.ts';
 
 export function describeSchedule(schedule: Schedule): string {

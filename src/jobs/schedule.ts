@@ -1,10 +1,11 @@
 /** Parses the `schedule` field of a job. `next.ts` computes the times of a parsed schedule. */
 import type { Fault } from '../base/errors.ts';
-import { readAfter } from './after.ts';
-import { type CronLine, parseCronLine, SCHEDULE_LENGTH_MAX } from './cron-text.ts';
+import { parseCronLine, SCHEDULE_LENGTH_MAX } from './cron-text.ts';
 import { crontabMistake, withoutComments } from './crontab-line.ts';
 import { parseDuration } from './duration.ts';
 import { parseInstant, readInstant } from './instant.ts';
+import type { Job } from './job.ts';
+import type { CronLine } from './month-days.ts';
 import type { CronLines } from './wall-lines.ts';
 
 export type Schedule =
@@ -222,4 +223,24 @@ function refuse(value: string, allowed: string, message: string): ParsedSchedule
 /** Truncates the value, because validation errors are shown to users and logged. */
 function shown(text: string): string {
   return text.length <= 200 ? text : `${text.slice(0, 200)}…`;
+}
+
+/** Converts Dkron's `@after <time> <grace period>` to `@at` with `catch_up`. Returns undefined for any other text. */
+export function readAfter(schedule: string): Pick<Job, 'schedule' | 'catchUp' | 'catchUpWithinMs'> | undefined {
+  const [, time = '', grace = ''] = /^\s*@after\s+(\S+)\s+<?(\S+)\s*$/i.exec(schedule) ?? [];
+  const catchUpWithinMs = readPeriod(grace);
+  if (parseInstant(time) === undefined || catchUpWithinMs === undefined) return undefined;
+  const late = catchUpWithinMs > 0 ? ({ catchUp: 'all', catchUpWithinMs } as const) : LATE_NEVER;
+  return { schedule: `@at ${time}`, ...late };
+}
+
+const LATE_NEVER = { catchUp: 'none', catchUpWithinMs: null } as const;
+
+/** Parses an ISO 8601 duration such as `PT2H` into milliseconds. */
+function readPeriod(text: string): number | undefined {
+  const [found, ...numbers] =
+    /^P(?=\d|T\d)(?:(\d+)W)?(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+)S)?)?$/i.exec(text) ?? [];
+  if (found === undefined) return undefined;
+  const units = [604_800_000, 86_400_000, 3_600_000, 60_000, 1_000];
+  return numbers.reduce((total, number, place) => total + Number(number ?? 0) * (units[place] ?? 0), 0);
 }

@@ -1,10 +1,7 @@
 /** The single source of truth for what triggers a job automatically: its schedule, parent jobs or events. */
+import type { End } from './after-jobs.ts';
 import type { Job } from './job-fields.ts';
 import type { RunState } from './run.ts';
-
-/** The outcomes that a job can require of a parent. A missed or cancelled run satisfies none of them. */
-export const ENDS = ['succeeded', 'failed', 'ended'] as const;
-export type End = (typeof ENDS)[number];
 
 /** The job fields that define triggers. Absent fields have their defaults. */
 export type Starting = Partial<

@@ -1,14 +1,13 @@
 /** Validates a job's schedule, time zone and active period together. Saving and previewing a job share these checks. */
 import type { Fault } from '../base/errors.ts';
-import { readAfter } from './after.ts';
 import { CATCH_UP_WINDOW_MS } from './catch-up.ts';
-import type { CronLine } from './cron-text.ts';
 import { goDuration } from './duration.ts';
 import { oddTimeWarning, parseInstant, readInstantIn, writeInstant, writeInstantIn } from './instant.ts';
 import type { Job } from './job.ts';
+import type { CronLine } from './month-days.ts';
 import { nextInstant } from './next.ts';
 import type { Timed } from './reading.ts';
-import { needsLevel9, parseSchedule, type Schedule } from './schedule.ts';
+import { needsLevel9, parseSchedule, readAfter, type Schedule } from './schedule.ts';
 import { scheduleDoubts } from './schedule-doubts.ts';
 import { startsBy } from './starts-by.ts';
 import { type CronLines, countWallSeconds, nextWallSecond } from './wall-lines.ts';

@@ -7,7 +7,7 @@
  */
 import { bitsBelow, countBits, countOfSixty, nextBit, nextOfSixty, previousBit, previousOfSixty } from './bits.ts';
 import { type CivilDate, DAY_SECONDS, dateOf, daysInMonth } from './civil-date.ts';
-import type { CronLine } from './cron-text.ts';
+import type { CronLine } from './month-days.ts';
 import { fittingDays } from './month-days.ts';
 
 /** Returns the first matching second in [from, limit), or null. */

@@ -1,7 +1,7 @@
 /** Matches the union of several cron expressions against local time. A second that several match counts once. */
 import { bitsBelow, countBits, countOfSixty, nextBit, nextOfSixty } from './bits.ts';
 import { DAY_SECONDS, dateOf, dayNumberOf, daysInMonth } from './civil-date.ts';
-import type { CronLine } from './cron-text.ts';
+import type { CronLine } from './month-days.ts';
 import { fittingDays } from './month-days.ts';
 import { countFits, nextFit, previousFit, timesBefore } from './wall-clock.ts';
 

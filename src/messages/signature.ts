@@ -3,9 +3,8 @@
  * most languages. Receivers can then detect forged, altered and replayed requests.
  */
 import { createHmac } from 'node:crypto';
-import type { Variables } from '../jobs/options/message-variables.ts';
+import type { REQUEST_OPTIONS, Variables } from '../jobs/options/message-variables.ts';
 import type { OptionValues } from '../jobs/options/option.ts';
-import type { REQUEST_OPTIONS } from '../jobs/options/request-options.ts';
 import type { PostRequest } from './system-post.ts';
 
 export interface SignatureParts {

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Span } from '../../src/api/backend/run-spans.ts';
-import { executionIdOf } from '../../src/jobs/ids.ts';
-import { traceparentOf } from '../../src/jobs/trace-ids.ts';
+import { executionIdOf, traceparentOf } from '../../src/jobs/ids.ts';
 import { PostRefusal, type PostRequest } from '../../src/messages/system-post.ts';
 import { NOON_MS, SECOND_MS } from '../scheduler/machine.ts';
 import { tracedWorld } from './traced-world.ts';

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkCronLine } from '../../src/jobs/cron-parser-check.ts';
-import { type CronLine, parseCronLine } from '../../src/jobs/cron-text.ts';
+import { parseCronLine } from '../../src/jobs/cron-text.ts';
+import type { CronLine } from '../../src/jobs/month-days.ts';
 import { fc, testRandom } from '../helpers/seed.ts';
 import { randomLine } from './cron-lines.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { FireSource } from '../../src/jobs/catch-up.ts';
-import { lastRunMs } from '../../src/jobs/last-run.ts';
+import { lastRunMs } from '../../src/jobs/catch-up.ts';
 import { parseSchedule } from '../../src/jobs/schedule.ts';
 import { UTC } from '../../src/jobs/zone.ts';
 

@@ -1,7 +1,7 @@
 /** The jobs that a job waits for, each with how it must have ended. Below them is always a line for one more. */
 import { useContext, useId, useState } from 'react';
+import { ENDS } from '../../src/jobs/after-jobs.ts';
 import { documentStartsBy } from '../../src/jobs/parents-first.ts';
-import { ENDS } from '../../src/jobs/starts-by.ts';
 import { type Document, isSame } from '../draft.ts';
 import { useJobs } from '../jobs.ts';
 import { useSettled } from '../time.ts';

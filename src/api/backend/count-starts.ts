@@ -4,7 +4,7 @@
  */
 import { pause } from '../../base/system-clock.ts';
 import type { NamedTimes } from '../../jobs/catch-up.ts';
-import { lastRunMs } from '../../jobs/last-run.ts';
+import { lastRunMs } from '../../jobs/catch-up.ts';
 import { countInstants, nextInstant } from '../../jobs/next.ts';
 import { heldUntilMs, pausesOf, type SharedPause } from '../../jobs/pause.ts';
 import type { Timed } from '../../jobs/reading.ts';

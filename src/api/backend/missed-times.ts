@@ -6,9 +6,8 @@
  * newest success counts.
  */
 import type { NamedTimes } from '../../jobs/catch-up.ts';
-import { dayStartOf } from '../../jobs/day-start.ts';
 import type { FireReason, MissedKind } from '../../jobs/fire.ts';
-import { countInstants, previousInstant } from '../../jobs/next.ts';
+import { countInstants, dayStartOf, previousInstant } from '../../jobs/next.ts';
 import { CAUSE } from '../../jobs/run.ts';
 import { missingParents, startsBy } from '../../jobs/starts-by.ts';
 import type { Schedules } from '../../scheduler/leader/schedules.ts';

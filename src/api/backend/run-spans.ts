@@ -5,8 +5,9 @@
  *   attempt 1     │       ├─── started ───┤ failed
  *   attempt 2     │                               ├─ started ─────┤ succeeded
  */
+
+import { spanIdOf, traceIdOf } from '../../jobs/ids.ts';
 import { nameOfCause } from '../../jobs/run.ts';
-import { spanIdOf, traceIdOf } from '../../jobs/trace-ids.ts';
 import type { FinishedRun } from '../../scheduler/state/intent.ts';
 import type { ExecutionView } from '../../scheduler/state/views.ts';
 

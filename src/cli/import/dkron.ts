@@ -1,13 +1,12 @@
 /** Converts the jobs in a Dkron `/v1/jobs` response. */
 import { unknownFields, withFieldNames } from '../../api/unknown-fields.ts';
 import { CodedError } from '../../base/errors.ts';
-import { readAfter } from '../../jobs/after.ts';
 import { formatDuration } from '../../jobs/duration.ts';
 import { parseInstant } from '../../jobs/instant.ts';
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
 import { nextInstant } from '../../jobs/next.ts';
 import { EXECUTORS } from '../../jobs/options/executor-kinds.ts';
-import { dependsOnName, parseSchedule } from '../../jobs/schedule.ts';
+import { dependsOnName, parseSchedule, readAfter } from '../../jobs/schedule.ts';
 import type { Zones } from '../../jobs/zone.ts';
 import { documentOf, type Imported, type ImportedJob, type Note } from './import.ts';
 import { namesFor } from './job-names.ts';

@@ -2,7 +2,7 @@ import { Mask } from '../../base/mask.ts';
 import type { Clock, Timer } from '../../base/time.ts';
 import { REASON_CHARACTERS_MAX } from '../../jobs/execution.ts';
 import { faultsText } from '../../jobs/options/faults-text.ts';
-import { readWorkerOptions } from '../../jobs/options/worker-options.ts';
+import { readWorkerOptions } from '../../jobs/options/function-options.ts';
 import { endingOf, failedEnding, type Stop, timeLimitStop } from '../endings.ts';
 import type { Ending, Executor, OutputPart, PartWanted, Task } from '../executor.ts';
 import { keepWrittenResult, NO_RESULT } from '../result-limits.ts';

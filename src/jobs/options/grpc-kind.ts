@@ -1,5 +1,4 @@
-import { ANSWER_LIMIT } from './answer-limit.ts';
-import { executorKind } from './executor-kind.ts';
+import { ANSWER_LIMIT, executorKind } from './executor-kind.ts';
 import { type Headers, parseHeaders } from './http-options.ts';
 import { needed, parsed, text } from './option.ts';
 

@@ -2,7 +2,8 @@
 import { CodedError } from '../../base/errors.ts';
 import { insideJson, parseTemplate, type Template } from '../../base/template.ts';
 import { isJson } from '../../base/text.ts';
-import { needed, type Option, type OptionWords } from './option.ts';
+import { HEADERS, parseHeaders } from './http-options.ts';
+import { choice, needed, type Option, type OptionWords, parsed } from './option.ts';
 
 export const VARIABLES = {
   JobName: 'the name of the job',
@@ -99,3 +100,15 @@ function writer(parsed: Template, encode?: (value: string) => string): Written {
 function isJsonText(text: string): boolean {
   return /^\s*[{["]/.test(text) && isJson(text);
 }
+
+/** The options of an outgoing HTTP request, shared by webhook notifications and the `http` processor. */
+
+export const REQUEST_OPTIONS = {
+  url: addressTemplate({ meaning: 'where it goes; variables may stand behind the host' }),
+  method: choice({ meaning: 'the method', standard: '`POST`' }, ['POST', 'PUT', 'PATCH', 'GET', 'DELETE'], 'POST'),
+  headers: parsed(
+    { meaning: 'further headers: lines of `Name: value`, or a list or an object of them' },
+    { type: 'headers', parse: parseHeaders, allowed: HEADERS, otherwise: [] },
+  ),
+  payload: bodyTemplate({ meaning: 'the body', standard: 'all that is known, as JSON' }),
+} as const;

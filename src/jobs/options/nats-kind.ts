@@ -1,6 +1,5 @@
 import { type NatsUrl, parseNatsUrl } from '../../base/nats-url.ts';
-import { ANSWER_LIMIT } from './answer-limit.ts';
-import { executorKind } from './executor-kind.ts';
+import { ANSWER_LIMIT, executorKind } from './executor-kind.ts';
 import { choice, needed, parsed, text } from './option.ts';
 
 /** A placeholder for when validation fails. */

@@ -5,7 +5,7 @@
 import type { Fault } from '../../base/errors.ts';
 import { nearestName } from '../../base/nearest-name.ts';
 import { parseDuration } from '../duration.ts';
-import type { Json } from '../job.ts';
+import type { Json } from '../field-kinds.ts';
 
 export type ExecutorConfig = Readonly<Record<string, Json>>;
 

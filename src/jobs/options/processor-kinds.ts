@@ -4,9 +4,9 @@
  */
 import { withNearestName } from '../../base/nearest-name.ts';
 import type { Job } from '../job.ts';
+import { REQUEST_OPTIONS } from './message-variables.ts';
 import { type OptionTable, readTable, text } from './option.ts';
 import { OptionReader, type OptionsRead } from './option-reader.ts';
-import { REQUEST_OPTIONS } from './request-options.ts';
 
 export interface ProcessorKind<Table extends OptionTable = OptionTable> {
   /** The description in the reference. */

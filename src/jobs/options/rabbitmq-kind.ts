@@ -1,5 +1,4 @@
-import { ANSWER_LIMIT } from './answer-limit.ts';
-import { executorKind } from './executor-kind.ts';
+import { ANSWER_LIMIT, executorKind } from './executor-kind.ts';
 import { base64, count, needed, type OptionValues, parsed, text, truth } from './option.ts';
 import type { OptionReader } from './option-reader.ts';
 

@@ -1,12 +1,11 @@
 /** Parses a job's `executor_config` for its executor. API validation and the executors share this code. */
 import type { ExecutorKind } from './executor-kind.ts';
 import { kindOf } from './executor-kinds.ts';
-import { readFunctionOptions } from './function-options.ts';
+import { readFunctionOptions, readWorkerOptions } from './function-options.ts';
 import { readHttpOptions } from './http-options.ts';
 import { type OptionTable, type OptionValues, readTable } from './option.ts';
 import { type ExecutorConfig, OptionReader, type OptionsRead } from './option-reader.ts';
 import { readShellOptions } from './shell-options.ts';
-import { readWorkerOptions } from './worker-options.ts';
 
 type Read = (config: ExecutorConfig) => OptionsRead<unknown>;
 

@@ -1,7 +1,6 @@
 /** Warns about likely mistakes in shell jobs: variables that nothing expands, and commands that outlive the run. */
 import type { Job } from '../job.ts';
-import { isShell, readFirstLine } from '../script-line.ts';
-import { leftRunning } from '../shell-tokens.ts';
+import { isShell, leftRunning, readFirstLine } from '../shell-tokens.ts';
 import { readVariables } from '../variables.ts';
 import { parseTruth } from './option-reader.ts';
 

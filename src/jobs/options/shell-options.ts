@@ -1,7 +1,6 @@
 /** Parses the options of the `shell` executor, which are compatible with Dkron's. */
 import { JOB_DEFAULTS } from '../job-fields.ts';
-import { isShell, readFirstLine } from '../script-line.ts';
-import { unseenFailure } from '../shell-tokens.ts';
+import { isShell, readFirstLine, unseenFailure } from '../shell-tokens.ts';
 import { parseSize } from '../size.ts';
 import { splitWords } from '../split-words.ts';
 import { readVariables, VARIABLE_NAMES, type Variables } from '../variables.ts';

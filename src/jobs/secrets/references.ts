@@ -6,10 +6,10 @@
  * values that a caller supplies, and these are later combined with values of the job and of other callers.
  */
 import type { Json } from '../field-kinds.ts';
+import { RECORD_NAME_PATTERN } from '../letters.ts';
 import { kindOf } from '../options/executor-kinds.ts';
 import { parseHeaders } from '../options/http-options.ts';
 import type { ExecutorConfig } from '../options/option-reader.ts';
-import { RECORD_NAME_PATTERN } from '../record-name.ts';
 import { isObjectText, readVariables, writeVariables } from '../variables.ts';
 
 /** Per job. This many secrets of maximum size still fit into the message that dispatches an attempt. */

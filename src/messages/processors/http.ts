@@ -1,5 +1,5 @@
+import type { REQUEST_OPTIONS } from '../../jobs/options/message-variables.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
-import type { REQUEST_OPTIONS } from '../../jobs/options/request-options.ts';
 import { instantOrNull } from '../letter.ts';
 import { signedPost } from '../signature.ts';
 import type { ProcessorTools, Result } from './processor.ts';

@@ -1,6 +1,6 @@
 import { HAPPENINGS, type Happening } from '../../jobs/happening.ts';
+import { REQUEST_OPTIONS } from '../../jobs/options/message-variables.ts';
 import { text } from '../../jobs/options/option.ts';
-import { REQUEST_OPTIONS } from '../../jobs/options/request-options.ts';
 import { writeEvent } from '../letter.ts';
 import { signedPost } from '../signature.ts';
 import { PROBLEMS } from '../wishes.ts';

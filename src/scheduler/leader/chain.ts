@@ -10,9 +10,8 @@ import {
   type PlannedFire,
   planFires,
 } from '../../jobs/catch-up.ts';
-import { dayStartOf } from '../../jobs/day-start.ts';
 import type { Job } from '../../jobs/job.ts';
-import { nextInstant } from '../../jobs/next.ts';
+import { dayStartOf, nextInstant } from '../../jobs/next.ts';
 import { heldUntilMs, pausesOf } from '../../jobs/pause.ts';
 import { lineOf } from '../../jobs/promise.ts';
 import { parseSchedule } from '../../jobs/schedule.ts';

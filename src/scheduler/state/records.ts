@@ -2,7 +2,7 @@
 import { noSuch } from '../../base/errors.ts';
 import { isSameJson } from '../../base/same-json.ts';
 import type { Signed } from '../../jobs/caller.ts';
-import { RECORD_NAME, RECORD_NAME_PATTERN } from '../../jobs/record-name.ts';
+import { RECORD_NAME, RECORD_NAME_PATTERN } from '../../jobs/letters.ts';
 import type { Role } from '../../jobs/role.ts';
 import { type Applied, type Applying, refused } from './applying.ts';
 import { type CalendarRecord, isCalendarNamed, nextChange, nextVersion } from './calendars.ts';
