@@ -16,7 +16,7 @@ const WORDS: Readonly<Record<string, End>> = {
   ...{ failed: 'failed', failure: 'failed', fails: 'failed' },
   ...{ ended: 'ended', ends: 'ended', end: 'ended', finished: 'ended', done: 'ended' },
 };
-const ALLOWED = `1 to ${PARENTS_MAX} names of jobs, each alone or with ${ENDS.join(', ')} behind it, such as "extract, load failed"`;
+const ALLOWED = `1 to ${PARENTS_MAX} job names, each optionally followed by ${ENDS.join(', ')}, such as "extract, load failed"`;
 
 export const after = list({
   type: 'list of jobs',
@@ -27,7 +27,7 @@ export const after = list({
     const parents = texts.map(read).filter((parent) => parent !== undefined);
     if (parents.length < texts.length || parents.length > PARENTS_MAX) return 'is not allowed';
     const isTwice = new Set(parents.map(({ name }) => name)).size < parents.length;
-    return isTwice ? 'names a job twice' : parents.map(written);
+    return isTwice ? 'lists a job twice' : parents.map(written);
   },
 });
 

@@ -43,7 +43,7 @@ const FORM =
   /^(open\s+)?(?:(?<day>(?:\d{4}-)?\d\d-\d\d)(?:\.\.(?<lastDay>(?:\d{4}-)?\d\d-\d\d))?|(?<weekdays>[a-z]{3,9}(?:-[a-z]{3,9})?(?:\s*,\s*[a-z]{3,9}(?:-[a-z]{3,9})?)*))(?:\s+(?<from>\d\d?:\d\d)-(?<to>\d\d?:\d\d)(?:\s+(?<offset>Z|[+-]\d\d:\d\d))?)?$/i;
 
 const WEEKDAY = /^(mon|tues?|wed(nes)?|thu(rs?)?|fri|sat(ur)?|sun)(days?)?$/i;
-const NO_CLOSURE = 'is no day and no hours';
+const NO_CLOSURE = 'is not a day or a time range';
 
 /** Stops at the first invalid closure and reports it as a validation error. */
 export function readCalendar(closures: readonly string[], faults: Fault[] = []): Calendar {
@@ -61,7 +61,7 @@ export function readCalendar(closures: readonly string[], faults: Fault[] = []):
     }
     allDays += read.parts.length;
     if (allDays > ALL_DAYS_MAX) {
-      const message = 'names too many days, with those before it';
+      const message = 'makes the calendar exceed its limit on days';
       faults.push({ field: `closed.${place}`, value: text, allowed: `${ALL_DAYS_MAX} days in all closures`, message });
       break;
     }
@@ -114,10 +114,10 @@ function readClosure(text: string) {
   if (isOpen && match.groups?.['from'] !== undefined) return 'has hours, and only whole days can be open';
   // Recurring days do not map to fixed instants.
   if (offset !== undefined && typeof days[0] !== 'number') return 'has an offset, which needs a date with its year';
-  if (offset !== undefined && epochAt(offset) === undefined) return 'has an offset that no clock has';
+  if (offset !== undefined && epochAt(offset) === undefined) return 'has an invalid UTC offset';
   const [begin, end] = [secondOf(from), secondOf(to)];
-  if (!(begin < DAY_SECONDS && end <= DAY_SECONDS)) return 'has a time that no day has';
-  if (begin === end) return 'has hours that end when they begin';
+  if (!(begin < DAY_SECONDS && end <= DAY_SECONDS)) return 'has an invalid time of day';
+  if (begin === end) return 'has an empty time range';
   const parts = days.map((one): readonly [string | number, Hours] => [one, [begin, begin < end ? end : DAY_SECONDS]]);
   if (begin < end || end === 0) return { parts, isOpen, offset };
   // The day after 02-28 depends on the year.
@@ -157,7 +157,7 @@ function datesFrom(first: string, last: string): readonly (string | number)[] | 
   const numbers = [first, last].map((date) => dayNumber(isYearly ? `2000-${date}` : date));
   const [from = Number.NaN, to = Number.NaN] = numbers;
   if (isYearly !== (last.length === 5)) return 'has a year at one end only';
-  if (Number.isNaN(from + to)) return 'names a day that does not exist';
+  if (Number.isNaN(from + to)) return 'has a date that does not exist';
   const count = (to < from && isYearly ? to + 366 : to) - from + 1;
   if (count < 1) return 'ends before it begins: write the earlier day first';
   if (count > DAYS_MAX) return `has more than ${DAYS_MAX} days`;

@@ -36,10 +36,11 @@ export function parseCronLine(text: string, name = ''): ParsedCronLine {
   if (joined !== spaced && parseCronLine(joined, name).type === 'line')
     return refuse(
       text,
-      'lists without blanks',
-      `a blank beside a comma begins another field: write '${cut(joined, 200)}'`,
+      'lists without spaces',
+      `a space next to a comma starts a new field: write '${cut(joined, 200)}'`,
     );
-  if (count < 5 || count > 7) return refuse(text, ALL_FIELDS, `a cron line has 5 to 7 fields, this one has ${count}`);
+  if (count < 5 || count > 7)
+    return refuse(text, ALL_FIELDS, `a cron expression has 5 to 7 fields, this one has ${count}`);
 
   const sets: FieldSet[] = [];
   if (count === 5) parts.unshift('0');
@@ -60,7 +61,7 @@ export function parseCronLine(text: string, name = ''): ParsedCronLine {
 type Sets = readonly [FieldSet, FieldSet, FieldSet, FieldSet, FieldSet, FieldSet, FieldSet?];
 
 const ALL_FIELDS =
-  'minute hour day-of-month month day-of-week, with a second in front, and then also a year at the end';
+  'minute hour day-of-month month day-of-week, optionally with seconds first, and then optionally a year last';
 
 function lineOf(sets: Sets, mustFitBoth: boolean): CronLine {
   const [seconds, minutes, hours, daysOfMonth, months, weekdays, year] = sets;

@@ -11,13 +11,13 @@ export interface Misplaced {
 /** Diagnoses a text that failed to parse as a schedule. Returns undefined if it does not look like crontab content. */
 export function crontabMistake(text: string, isSchedule: (text: string) => boolean): Misplaced | undefined {
   const quoted = /^(["'`])(.*)\1$/.exec(text)?.[2];
-  if (quoted !== undefined && isSchedule(quoted)) return { message: 'stands in quotes', allowed: quoted };
+  if (quoted !== undefined && isSchedule(quoted)) return { message: 'is enclosed in quotes', allowed: quoted };
 
   const lines = withoutComments(text)
     .split('\n')
     .map((line) => line.trim())
     .filter((line) => line !== '');
-  if (lines.length === 0) return { message: 'is a comment of a crontab', allowed: 'the schedule too' };
+  if (lines.length === 0) return { message: 'is a crontab comment', allowed: 'the schedule too' };
   const mistake = lines.map((line) => variableMistake(line) ?? commandMistake(line, isSchedule)).find(Boolean);
   if (mistake === undefined || lines.length === 1) return mistake;
   return {
@@ -34,8 +34,8 @@ export function withoutComments(text: string): string {
 function variableMistake(line: string): Misplaced | undefined {
   const [, name = 'TZ'] = /^([a-z_][a-z0-9_]*)\s*=/i.exec(line) ?? [];
   if (/^(?:CRON_)?TZ$/i.test(name)) return undefined;
-  const message = `sets ${name.slice(0, 40)}, as a line of a crontab does`;
-  return { message, allowed: 'the schedule alone; variables of the command belong into executor_config.env' };
+  const message = `sets ${name.slice(0, 40)}, like a crontab line`;
+  return { message, allowed: 'the schedule alone; environment variables belong in executor_config.env' };
 }
 
 function commandMistake(line: string, isSchedule: (text: string) => boolean): Misplaced | undefined {
@@ -49,7 +49,7 @@ function commandMistake(line: string, isSchedule: (text: string) => boolean): Mi
     const shown = command.length > COMMAND_SHOWN_MAX ? `${command.slice(0, COMMAND_SHOWN_MAX)}…` : command;
     const allowed = `schedule ${JSON.stringify(schedule)}, and command ${JSON.stringify(shown)}`;
     const su = user === undefined ? '' : ` with executor_config {"su": "${user}"}`;
-    return { message: 'is a whole line of a crontab', allowed: `${allowed}${su}` };
+    return { message: 'is a whole crontab line', allowed: `${allowed}${su}` };
   }
   return undefined;
 }

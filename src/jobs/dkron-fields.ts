@@ -11,37 +11,38 @@ export const DKRON_FIELDS = {
     json: 'name',
     kind: text,
     standard: '',
-    standardText: 'needed',
-    meaning: 'the key: lower-case letters of any alphabet, digits, `_`, `-`; at most 255 bytes',
+    standardText: 'required',
+    meaning: 'unique name: lower-case letters of any alphabet, digits, `_` and `-`; at most 255 bytes',
   }),
-  displayName: field({ json: 'displayname', kind: text, standard: '', meaning: 'a name for people' }),
+  displayName: field({ json: 'displayname', kind: text, standard: '', meaning: 'display name' }),
   timezone: field({
     json: 'timezone',
     kind: text,
     standard: '',
     standardText: "the cluster's, `UTC`",
-    meaning: 'zone of the IANA data that the schedule is read in, such as `Europe/London`',
+    meaning: 'IANA time zone of the schedule, such as `Europe/London`',
   }),
   schedule: field({
     json: 'schedule',
     kind: text,
     standard: '',
-    standardText: 'needed',
-    meaning: 'when, such as `0 3 * * *`, `@every 5m`, `@hourly`; a job with a parent needs none',
+    standardText: 'required',
+    meaning:
+      'cron expression or descriptor, such as `0 3 * * *`, `@every 5m` or `@hourly`; optional for a job with a parent',
   }),
-  owner: field({ json: 'owner', kind: text, standard: '', meaning: 'who looks after it' }),
+  owner: field({ json: 'owner', kind: text, standard: '', meaning: 'person or team responsible for the job' }),
   ownerEmail: field({
     json: 'owner_email',
     kind: text,
     standard: '',
-    meaning: 'mail address of the owner, who is told what becomes of the job',
+    meaning: "email address of the owner, who receives the job's notifications",
   }),
   disabled: field({
     json: 'disabled',
     kind: flag,
     standard: false,
     meaning:
-      'whether the schedule is off; a disabled job cannot be run by hand either, unless it has a parent (as in Dkron), and its runs that wait begin once it is enabled',
+      'turns the schedule off. A disabled job also rejects manual runs, unless it has a parent (as in Dkron). Its waiting runs start once it is enabled',
   }),
   tags: field({
     json: 'tags',
@@ -49,28 +50,29 @@ export const DKRON_FIELDS = {
     standard: null,
     standardText: 'none: every node',
     meaning:
-      'the node must carry all of them; `web:1` means: on one node with the value `web`, and `!web`: on nodes without it',
+      'selects nodes that have all of these tags; `web:1` means one node with the value `web`, and `!web` means nodes without it',
     option: 'tag',
   }),
-  metadata: field({ json: 'metadata', kind: texts, standard: null, meaning: 'labels to find the job by' }),
+  metadata: field({ json: 'metadata', kind: texts, standard: null, meaning: 'labels for finding and filtering jobs' }),
   retries: field({
     json: 'retries',
     kind: count(0, RETRIES_MAX),
     standard: 0,
     meaning:
-      'further attempts after one that failed or timed out; 1,000 are made at most. An attempt may ask for a longer delay than `retry` has, of a day at most',
+      'how many times to retry an attempt that failed or timed out (at most 1,000 retries are made). An attempt can ask for a longer delay than `retry` sets, up to one day',
   }),
   parentJob: field({
     json: 'parent_job',
     kind: text,
     standard: '',
-    meaning: 'run after each success of this job, instead of by a schedule',
+    meaning: 'run after each successful run of this parent job, instead of on a schedule',
   }),
   processors: field({
     json: 'processors',
     kind: mapOf(orNull(texts, {}), { type: 'object', allowed: 'an object of objects' }),
     standard: null,
-    meaning: 'what else gets the whole output of each attempt, by name with its options, such as `{"files": {}}`',
+    meaning:
+      'output processors that receive the full output of each attempt, by name with their options, such as `{"files": {}}`',
   }),
   concurrency: field({
     json: 'concurrency',
@@ -78,20 +80,20 @@ export const DKRON_FIELDS = {
     kind: choice('allow', 'forbid', '', 'queue', 'replace', 'queue-all'),
     standard: 'allow',
     meaning:
-      'what happens to a nominal time, or an event, while a run of the job is open: it runs too, is skipped, waits until no other is open (one at a time), or takes the place of what runs. With `queue-all` runs by hand and by events wait too, each for its turn. The `start_within` of a run that waits for another one begins with its turn',
+      'what to do with a scheduled time or an event while the job has an active run: run it anyway (`allow`), skip it (`forbid`), wait until no run is active (`queue`), or replace the active run (`replace`). `queue-all` also queues manual and event-triggered runs, in order. For a queued run, `start_within` counts from its turn',
     valueLevels: { queue: 4, replace: 4, 'queue-all': 9 },
   }),
   executor: field({
     json: 'executor',
     kind: executorName,
     standard: '',
-    meaning: 'how the job does its work: one of the [executors](executors.md)',
+    meaning: 'the [executor](executors.md) that runs the job',
   }),
   executorConfig: field({
     json: 'executor_config',
     kind: executorConfig,
     standard: null,
-    meaning: "options of the executor, all strings (but a function's `input`, which is any JSON)",
+    meaning: "executor options; all values are strings, except a function's `input`, which can be any JSON",
   }),
   ephemeral: field({
     json: 'ephemeral',
@@ -104,12 +106,12 @@ export const DKRON_FIELDS = {
     kind: time,
     standard: null,
     meaning:
-      "nominal times before it are skipped; without an offset, such as `2026-12-24 18:00`, on the clock of the job's zone",
+      "scheduled times before this are skipped. A time without an offset, such as `2026-12-24 18:00`, is in the job's time zone",
   }),
   expiresAtMs: field({
     json: 'expires_at',
     kind: time,
     standard: null,
-    meaning: 'nominal times after it are skipped; read as `starts_at`',
+    meaning: 'scheduled times after this are skipped; same format as `starts_at`',
   }),
 } as const;

@@ -1,18 +1,18 @@
 /** The event types that a job's notifications can report. */
 export const HAPPENINGS = {
-  started: 'a run has begun',
+  started: 'a run started',
   succeeded: 'a run succeeded',
   failed: 'a run failed, after its retries',
   recovered:
     'a run succeeded after any of these: `failed`, `missed`, `waiting`, `slow`, `not-started`, `not-succeeded`',
-  missed: 'a nominal time was missed',
+  missed: 'a scheduled time was missed',
   waiting:
-    'a run has waited for ten minutes for a place: a free slot, a node, or units of a shared limit. Runs by hand wait in silence until they have begun. Whoever hears of `missed` hears of `waiting` too',
-  slow: 'a run takes longer than `notify.slower_than`; without that, three times as long as the longest of the last ten that succeeded, but at least ten minutes and half of its `timeout`',
-  'not-started': 'no run has begun by the time that `must_start_within` promises',
-  'not-succeeded': 'no run has succeeded by the time that `must_succeed_by` promises',
+    'a run has waited ten minutes for a free slot, a node, or units of a concurrency limit. Manual runs are not reported until they have started. Subscribing to `missed` includes `waiting`',
+  slow: "a run is taking longer than `notify.slower_than`. The default is three times the longest of the last ten successful runs, but at least ten minutes and at least half of the job's `timeout`",
+  'not-started': 'no run started by the `must_start_within` deadline',
+  'not-succeeded': 'no run succeeded by the `must_succeed_by` deadline',
   summary:
-    'people get ten messages an hour of each happening of a job, and then one that says how many others there were',
+    'people get at most ten notifications an hour per job and event type, followed by a summary that counts the rest',
 } as const;
 
 export type Happening = keyof typeof HAPPENINGS;

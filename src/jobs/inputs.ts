@@ -36,14 +36,15 @@ const input: Pick<Kind<Input, Input>, 'read' | 'write' | 'shape'> = {
       faults.push({ field: `${field}${part}`, value, allowed, message });
       return undefined;
     };
-    if (!VARIABLE_NAME.test(name)) return fail(name, VARIABLE_NAMES, 'is no name of an input');
+    if (!VARIABLE_NAME.test(name)) return fail(name, VARIABLE_NAMES, 'is not a valid input name');
     const { type: ownType, default: standard, allowed, ...others } = documentOf(given);
     const [unknown] = Object.keys(others);
     if (unknown !== undefined) return fail(given, ALLOWED, 'is not allowed');
     const list = allowed === undefined || Array.isArray(allowed) ? (allowed as readonly Json[] | undefined) : null;
-    if (list === null || list?.length === 0) return fail(allowed ?? null, 'a list of values', 'is no list', '.allowed');
+    if (list === null || list?.length === 0)
+      return fail(allowed ?? null, 'a list of values', 'is not a list', '.allowed');
     const type = TYPES.find((one) => one === (ownType ?? typeOf(standard ?? list?.[0] ?? '')));
-    if (type === undefined) return fail(ownType ?? given, TYPES.join(', '), 'is no type of an input', '.type');
+    if (type === undefined) return fail(ownType ?? given, TYPES.join(', '), 'is not an input type', '.type');
     const values = list?.map((one) => valueIn(type, one));
     if (values?.includes(undefined))
       return fail(list as Json, `a list of values of the type ${type}`, 'is not allowed', '.allowed');
@@ -107,7 +108,12 @@ export function readInputs(known: Inputs | null, given: Json, faults: Fault[]): 
   const all = known ?? {};
   const names = Object.keys(all).join(', ') || 'none: the job has no inputs';
   if (!isJsonMap(given)) {
-    faults.push({ field: 'inputs', value: given, allowed: names, message: 'is no object with a value for each input' });
+    faults.push({
+      field: 'inputs',
+      value: given,
+      allowed: names,
+      message: 'is not an object with a value for each input',
+    });
     return {};
   }
   const values = Object.entries(given).flatMap(([name, sent]) => {
@@ -119,7 +125,7 @@ export function readInputs(known: Inputs | null, given: Json, faults: Fault[]): 
       field: `inputs.${name}`,
       value: sent,
       allowed,
-      message: own === undefined ? 'is no input of the job' : 'is not allowed',
+      message: own === undefined ? 'is not an input of the job' : 'is not allowed',
     });
     return [];
   });

@@ -75,9 +75,11 @@ export function checkJob(job: Job, context: JobCheckContext): JobCheck {
     ...shellDoubts(job),
     ...(job.retries > RETRIES_MADE_MAX ? [`retries ${job.retries}: ${RETRIES_MADE_MAX} are made at most`] : []),
     ...(job.retries === 0 && job.onLost === 'retry'
-      ? ['on_lost: retry has no effect without retries: each try after a lost one uses up one of them']
+      ? ['on_lost: retry has no effect without retries: retrying a lost attempt counts against retries']
       : []),
-    ...(job.retries === 0 && job.retry !== null ? ['retry has no effect without retries: say how many there are'] : []),
+    ...(job.retries === 0 && job.retry !== null
+      ? ['retry has no effect without retries: set retries to 1 or more']
+      : []),
     ...catchUpWarnings(job),
     ...calendarWarnings(job),
     ...(job.maxRuns === null || startsBy(job).isScheduled
@@ -99,7 +101,7 @@ function calendarWarnings(job: Job): readonly string[] {
 
 /** Rejects masked secrets. They come from a job exported with a viewer token, and would overwrite the real secrets. */
 function checkHidden({ executorConfig, env, processors, webhookSecret }: Job): Fault[] {
-  const message = 'stands for a secret that the reader of this job may not see';
+  const message = 'is a masked secret, not the real value';
   return Object.entries({ executor_config: executorConfig, env, processors, webhook_secret: webhookSecret })
     .flatMap(([field, value]) => hiddenSecrets(field, value))
     .map((path) => fault(path, MASK, 'the secret, or secret:NAME for one that is stored', message));
@@ -114,7 +116,14 @@ function checkNames(job: Job): Fault[] {
   }
   const field = parentField(job);
   if (job.after !== null && job.parentJob !== '')
-    faults.push(fault(field, job.after, `${job.parentJob} in the list, and no parent_job`, 'stands beside parent_job'));
+    faults.push(
+      fault(
+        field,
+        job.after,
+        `${job.parentJob} in the list, and no parent_job`,
+        'cannot be used together with parent_job',
+      ),
+    );
   for (const parent of startsBy(job).parents) {
     if (!isJobName(parent)) faults.push(fault(field, parent, NAME, 'is not a job name'));
     else if (parent === job.name)
@@ -135,7 +144,7 @@ function checkPolicies(job: Job): Fault[] {
         'catch_up_within',
         shortDuration(catchUpWithinMs),
         'none, or catch_up: all',
-        `has no use beside catch_up: ${catchUp}`,
+        `cannot be used together with catch_up: ${catchUp}`,
       ),
     );
   }
@@ -157,7 +166,7 @@ function checkTagValues({ conditions }: ParsedTags): Fault[] {
 function checkExecutor(job: Job, { executors, programs }: JobCheckContext): OptionCheck {
   const config = configWithFields({ ...job, env: null });
   if (executors.includes(job.executor)) return checkOptions(job.executor, config, programs?.get(job.executor));
-  const message = job.executor === '' ? 'neither a command nor an executor is named' : 'is not a known executor';
+  const message = job.executor === '' ? 'either a command or an executor is required' : 'is not a known executor';
   return { faults: [fault('executor', job.executor, executors.join(', '), message)], warnings: [] };
 }
 
@@ -190,10 +199,10 @@ function placementWarnings(
  */
 function fateWithoutNode(job: Job, schedule: Schedule | null): string {
   const hasNextTime = schedule?.type === 'cron' || schedule?.type === 'every';
-  const wait = `wait until one comes${hasNextTime ? ', but a scheduled run is missed at the next nominal time' : ''}`;
+  const wait = `wait until one comes${hasNextTime ? ', but a scheduled run is missed at the next scheduled time' : ''}`;
   const fate = job.startWithinMs === null ? wait : 'are missed unless one comes within start_within';
   if (job.executor === 'worker' || (job.delayMs ?? 0) > 0) return `runs ${fate}`;
-  return `runs by hand are refused${isStartedByHandAlone(job) ? ' until one comes' : `; other runs ${fate}`}`;
+  return `manual runs are refused${isStartedByHandAlone(job) ? ' until one comes' : `; other runs ${fate}`}`;
 }
 
 const SHOWN_MAX = 200;
@@ -260,8 +269,8 @@ export function promiseWarnings(job: Job, schedule: Schedule | null): readonly s
   const tellsNobody = notify !== null && notify.on !== undefined && notify.to === undefined && ownerEmail === '';
   return [
     ...(schedule?.type === 'manual' && promises.length > 0
-      ? [`${promises.join(' and ')} without effect: runs by hand have no nominal time`]
+      ? [`${promises.join(' and ')} without effect: manual runs have no scheduled time`]
       : []),
-    ...(tellsNobody ? ['notify tells nobody: set owner_email, or notify.to'] : []),
+    ...(tellsNobody ? ['notify has no recipient: set owner_email, or notify.to'] : []),
   ];
 }

@@ -20,7 +20,7 @@ const COMMAND = field({
   kind: text,
   standard: '',
   standardText: 'none',
-  meaning: 'short form: a line for `/bin/sh -c`, instead of `executor` and `executor_config`',
+  meaning: 'shorthand for `executor` and `executor_config`: a command to run with `/bin/sh -c`',
 });
 
 const { name, schedule, ...others } = JOB_FIELDS;

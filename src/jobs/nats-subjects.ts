@@ -3,7 +3,7 @@ import { list } from './field-kinds.ts';
 
 const SUBJECTS_MAX = 20;
 const LENGTH_MAX = 255;
-const ALLOWED = `1 to ${SUBJECTS_MAX} subjects of NATS, such as "orders.created, orders.*.paid, mail.>"`;
+const ALLOWED = `1 to ${SUBJECTS_MAX} NATS subjects, such as "orders.created, orders.*.paid, mail.>"`;
 /** Prefixes reserved for cluster traffic, the API and NATS itself. */
 const OWN = /^(carillon|_INBOX|_R_|\$.*)$/i;
 
@@ -21,10 +21,10 @@ function faultOf(subjects: readonly string[]): string | undefined {
     if (!isSubject(subject)) return 'is not allowed';
     const [first = ''] = subject.split('.');
     if (first === '*' || first === '>')
-      return `${subject} would also take messages between the servers: begin with a word`;
-    if (OWN.test(first)) return `${subject} is a subject of the cluster or of NATS itself`;
+      return `${subject} would also match messages between the servers: start with a literal token`;
+    if (OWN.test(first)) return `${subject} is reserved for the cluster or for NATS`;
     const other = subjects.slice(0, place).find((one) => doMeet(one, subject));
-    if (other !== undefined) return `${other} and ${subject} can name the same message, which would start two runs`;
+    if (other !== undefined) return `${other} and ${subject} can match the same message, which would start two runs`;
   }
   return undefined;
 }

@@ -16,7 +16,7 @@ export interface Notify {
 
 const FAILURES_MAX = 1_000;
 const RECEIVERS_MAX = 100;
-const RECEIVERS = `a list of 1 to ${RECEIVERS_MAX} names or mail addresses`;
+const RECEIVERS = `a list of 1 to ${RECEIVERS_MAX} names or email addresses`;
 
 const parts = objectOf({
   on: words(...(Object.keys(HAPPENINGS) as Happening[])),

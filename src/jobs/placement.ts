@@ -129,8 +129,9 @@ export function tagValueFault(tag: string, wanted: string): Fault | null {
 function faultOf(values: readonly string[], isNot: boolean): string | null {
   if (isNot && values.length === 1 && values[0] === '') return "a value must follow the '!'";
   // The empty string on its own is a valid tag value.
-  if (values.length > 1 && values.includes('')) return "a value must stand on both sides of each '|'";
-  if (values.some((value) => value.startsWith('!'))) return "'!' stands once, in front, and goes for all of the values";
+  if (values.length > 1 && values.includes('')) return "there must be a value on both sides of each '|'";
+  if (values.some((value) => value.startsWith('!')))
+    return "'!' may appear only once, at the start, and applies to all values";
   return null;
 }
 

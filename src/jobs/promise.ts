@@ -22,7 +22,7 @@ export const succeedBy: Kind<SucceedBy, string> = {
       field,
       value,
       allowed: 'a duration such as 2h, or a time of day such as 06:30',
-      message: 'is no time',
+      message: 'is not a time',
     });
     return undefined;
   },

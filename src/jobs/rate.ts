@@ -21,7 +21,7 @@ const PER_MS_MIN = 1_000;
 const PER_MS_MAX = 86_400_000;
 const UNITS = { second: 1_000, minute: 60_000, hour: 3_600_000, day: 86_400_000 } as const;
 
-export const RATE = 'a number in a time, such as 100/minute, 5/second or 10/30s';
+export const RATE = 'a count per period, such as 100/minute, 5/second or 10/30s';
 
 /** Returns undefined if the text is invalid or out of range. */
 export function parseRate(text: string): Rate | undefined {

@@ -1,9 +1,9 @@
 /** The RBAC roles. Each role includes all permissions of the roles before it. */
 export const ROLES = {
-  viewer: 'sees jobs, runs and nodes',
-  runner: 'also runs jobs as they are, with another payload, stops them, and works for jobs',
-  operator: 'also changes jobs, runs other commands and drains nodes',
-  admin: 'also changes servers, settings and tokens',
+  viewer: 'can view jobs, runs and nodes',
+  runner: 'can also start and cancel runs, override their payload, and act as a worker',
+  operator: 'can also change jobs, run arbitrary commands and drain nodes',
+  admin: 'can also manage servers, settings and tokens',
 } as const;
 
 export type Role = keyof typeof ROLES;

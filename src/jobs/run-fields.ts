@@ -26,34 +26,35 @@ export const RUN_FIELDS = {
     standard: null,
     standardText: "the cluster's, `all`",
     meaning:
-      'on how many of the matching nodes. Where `all` are more than 5,000 the job does not run: its times are `missed: no-target`',
+      'how many of the matching nodes run the job. If `all` matches more than 5,000 nodes, the job does not run and its times are `missed: no-target`',
   }),
   onLost: field({
     json: 'on_lost',
     kind: choice('fail', 'retry'),
     standard: 'fail',
-    meaning: 'whether an attempt whose node died, and that may have run, is tried again; that uses up one of `retries`',
+    meaning:
+      'whether to retry an attempt that was lost with its node and may already have run; such a retry counts against `retries`',
   }),
   startWithinMs: field({
     json: 'start_within',
     kind: duration(Number.MAX_SAFE_INTEGER, '1s'),
     standard: null,
-    standardText: 'until the next nominal time; a run without one waits until it has begun or is stopped',
+    standardText: 'until the next scheduled time; other runs wait until they start or are cancelled',
     meaning:
-      'how long a run may wait for a free slot, a second at least; then it is missed. Time in which nobody leads does not count',
+      'how long a run may wait for a free slot before it is missed; at least `1s`. Time without a leader does not count',
   }),
   keepRuns: field({
     json: 'keep_runs',
     kind: count(1, KEEP_RUNS_MAX),
     standard: 100,
     meaning:
-      'how many finished runs are kept; as many older ones that failed are kept beside them. Their outputs may take 10 MB in all; of older ones the last 4 KiB stay',
+      'how many finished runs to keep; the same number of older failed runs is kept too. Their output is limited to 10 MB in total, beyond which older runs keep only their last 4 KiB',
   }),
   graceMs: field({
     json: 'grace',
     kind: duration(GRACE_MS_MAX),
     standard: 10_000,
-    meaning: 'how long an attempt that is ended before its time has between TERM and KILL, at most `1h`',
+    meaning: 'grace period between SIGTERM and SIGKILL when an attempt is terminated; at most `1h`',
     level: 2,
   }),
   keepRunsForMs: field({
@@ -61,7 +62,7 @@ export const RUN_FIELDS = {
     kind: duration(),
     standard: null,
     standardText: 'as long as `keep_runs` allows',
-    meaning: 'how long finished runs are kept; older ones go when the next run ends',
+    meaning: 'how long to keep finished runs; expired runs are deleted when the next run finishes',
     level: 3,
   }),
   catchUp: field({
@@ -69,15 +70,15 @@ export const RUN_FIELDS = {
     kind: choice('newest', 'none', 'all'),
     standard: 'newest',
     meaning:
-      'which nominal times still run after a downtime, of those older than a minute: the newest where none is younger, none, or all (at most the newest 1,000)',
+      'misfire policy: which scheduled times more than a minute overdue still run after downtime. `newest`: the most recent one, unless a time in the last minute runs. `none`: none. `all`: the most recent 1,000',
     level: 4,
   }),
   catchUpWithinMs: field({
     json: 'catch_up_within',
     kind: duration(),
     standard: null,
-    standardText: 'no matter how old',
-    meaning: 'how old the times may be that `catch_up: all` runs',
+    standardText: 'no limit',
+    meaning: 'maximum age of the scheduled times that `catch_up: all` runs',
     level: 4,
   }),
   retry: field({
@@ -86,7 +87,7 @@ export const RUN_FIELDS = {
     standard: null,
     standardText: 'see retries',
     meaning:
-      'when and where the `retries` are made, and after which outcomes. `max_delay` is `delay` if that is longer. If the `same` node drains or has gone, another one takes over, except in runs on all nodes',
+      'retry policy: the exponential backoff, the node, and the outcomes that `retries` applies to. The default `max_delay` is raised to `delay` if that is longer. If the `same` node is draining or gone, another node takes over, except in runs on all nodes',
     level: 4,
   }),
   pauseAfter: field({
@@ -94,14 +95,14 @@ export const RUN_FIELDS = {
     kind: count(1, FAILURES_MAX),
     standard: null,
     standardText: 'never',
-    meaning: 'after so many failed runs in a row the job is paused',
+    meaning: 'pause the job after this many consecutive failed runs',
     level: 4,
   }),
   timeoutMs: field({
     json: 'timeout',
     kind: duration(),
     standard: null,
-    meaning: "how long an attempt may take. Beside the executor's own `timeout` the shorter one counts",
+    meaning: 'time limit for each attempt. If the executor also sets `timeout`, the shorter one applies',
     level: 4,
   }),
   memoryBytes: field({
@@ -109,7 +110,7 @@ export const RUN_FIELDS = {
     kind: size,
     standard: null,
     meaning:
-      "how much memory an attempt of `shell` or `function` may use. Beside the executor's own `mem_limit` the smaller one counts",
+      'memory limit for each attempt of a `shell` or `function` job. If the executor also sets `mem_limit`, the smaller one applies',
     level: 4,
   }),
   keepOutputBytes: field({
@@ -117,14 +118,14 @@ export const RUN_FIELDS = {
     kind: count(0, KEEP_OUTPUT_MAX),
     standard: 256_000,
     meaning:
-      'how many bytes of what an attempt prints are kept, from its end; what goes beyond 256,000, of `shell` jobs only, lies on its node. A node keeps 1 GB and 10,000 outputs there, for a week',
+      "how many bytes to keep from the end of an attempt's output. Only `shell` jobs can keep more than 256,000, and the excess stays on the node, which keeps up to 1 GB and 10,000 outputs for a week",
     level: 4,
   }),
   streams: field({
     json: 'streams',
     kind: choice('both', 'split'),
     standard: 'both',
-    meaning: '`split`: live output of a `shell` job says what came from stdout and what from stderr',
+    meaning: '`split` keeps stdout and stderr apart in the live output of a `shell` job',
     level: 4,
   }),
   limits: field({
@@ -135,7 +136,7 @@ export const RUN_FIELDS = {
     }),
     standard: null,
     meaning:
-      'how much of each shared limit a run takes while it goes on, such as `{"db-prod": 1}`. Free units are kept for the run that has waited longest and lacks nothing else',
+      'how many units of each concurrency limit a run holds while it is running, such as `{"db-prod": 1}`. Free units are reserved for the longest-waiting run that needs nothing else',
     option: 'limit',
     level: 4,
   }),
@@ -143,7 +144,7 @@ export const RUN_FIELDS = {
     json: 'env',
     kind: texts,
     standard: null,
-    meaning: "variables of a `shell` job, beside those in the executor's own `env`; their values may hold commas",
+    meaning: "environment variables of a `shell` job, in addition to the executor's `env`; values may contain commas",
     level: 7,
   }),
   pipefail: field({
@@ -151,40 +152,40 @@ export const RUN_FIELDS = {
     kind: flag,
     standard: false,
     meaning:
-      'whether a `shell` job fails when any part of a pipe fails, and not only the last one; also by SIGPIPE, as in `yes | head -1`',
+      'fail a `shell` job if any command in a pipeline fails, not only the last one. This includes SIGPIPE, as in `yes | head -1`',
     level: 7,
   }),
   processes: field({
     json: 'processes',
     kind: count(1, PROCESSES_MAX),
     standard: 1_024,
-    meaning: 'how many processes an attempt of a `shell` job may have at once',
+    meaning: 'maximum number of concurrent processes for an attempt of a `shell` job',
     level: 7,
   }),
   notify: field({
     json: 'notify',
     kind: notify,
     standard: null,
-    standardText: 'none but the rules of the servers',
+    standardText: "only the servers' rules",
     meaning:
-      'whom to tell of the job, and of what: `to` (receivers and mail addresses; default: `owner_email`), `on` (happenings; default: all problems and their end), `after` so many failures in a row, and `slower_than`, from which on a run is `slow`',
+      'notification settings: `to` (receivers and email addresses; default: `owner_email`), `on` (event types; default: all problems and recoveries), `after` (consecutive failures before notifying), and `slower_than` (the duration after which a run is `slow`)',
     level: 7,
   }),
   mustStartWithinMs: field({
     json: 'must_start_within',
     kind: duration(PROMISE_MS_MAX),
     standard: null,
-    standardText: 'no promise',
-    meaning: 'if no run has begun so long after a nominal time, that is told as `not-started`',
+    standardText: 'no deadline',
+    meaning: 'SLA: report `not-started` if no run has started this long after a scheduled time',
     level: 7,
   }),
   mustSucceedBy: field({
     json: 'must_succeed_by',
     kind: succeedBy,
     standard: null,
-    standardText: 'no promise',
+    standardText: 'no deadline',
     meaning:
-      "if no run has succeeded by then, that is told as `not-succeeded`: a duration after each nominal time, such as `2h`, or the next `06:30` on the clock of the job's zone",
+      "SLA: report `not-succeeded` if no run has succeeded by this deadline, which is a duration after each scheduled time (`2h`) or the next time of day in the job's time zone (`06:30`)",
     level: 7,
   }),
   background: field({

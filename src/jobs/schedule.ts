@@ -107,7 +107,7 @@ function parseLines(shared: Shared, text: string): ParsedSchedule {
     if (parsed.schedule.type !== 'cron') {
       return refuseLine(
         'several cron lines, which can name a year, or this line alone',
-        `'${shown(line)}' is no cron line`,
+        `'${shown(line)}' is not a cron expression`,
       );
     }
     for (const cronLine of parsed.schedule.lines) lines.set(cronLine.text, cronLine);
@@ -149,7 +149,7 @@ function parseBare(shared: Shared, text: string): ParsedSchedule {
     return parseLine(shared, line);
   }
   if (zone !== null && ZONELESS.has(name)) {
-    return refuse(whole, 'a zone before a cron line or descriptor only', `a zone means nothing before ${name}`);
+    return refuse(whole, 'a zone before a cron line or descriptor only', `a time zone has no effect on ${name}`);
   }
   switch (name) {
     case '@manually':
@@ -168,7 +168,7 @@ function parseBare(shared: Shared, text: string): ParsedSchedule {
       return refuse(whole, '@after <RFC 3339> <ISO 8601, such as <PT2H>', 'a time and a duration must follow @after');
     }
     default:
-      return refuse(whole, FORMS, `'${name.slice(0, 40)}' is no schedule`);
+      return refuse(whole, FORMS, `'${name.slice(0, 40)}' is not a schedule`);
   }
 }
 
@@ -186,21 +186,21 @@ function parseLine({ whole, name, zone }: Shared, text: string): ParsedSchedule 
 /** Recognises input such as `5m`, `every 5m` and `hourly`, which only lacks its `@` descriptor. */
 function meantOtherwise(whole: string, text: string): ParsedSchedule | undefined {
   const time = text.replace(/^at\s+/i, '');
-  if (readInstant(time) !== undefined) return refuse(whole, `@at ${time}`, 'one time has @at in front');
+  if (readInstant(time) !== undefined) return refuse(whole, `@at ${time}`, 'a single time must start with @at');
   const interval = text.replace(/^every\s+/i, '');
   const intervalMs = parseDuration(interval);
   if (intervalMs !== undefined && intervalMs >= 1_000) {
-    return refuse(whole, `@every ${interval}`, 'an interval has @every in front');
+    return refuse(whole, `@every ${interval}`, 'an interval must start with @every');
   }
   if (!/^[a-z]+(\s+\S+){0,3}$/i.test(text)) return undefined;
   const descriptor = `@${text.toLowerCase()}`;
-  return refuse(whole, DESCRIPTORS.has(descriptor) ? descriptor : FORMS, 'a word is no schedule without its @');
+  return refuse(whole, DESCRIPTORS.has(descriptor) ? descriptor : FORMS, 'a descriptor must start with @');
 }
 
 function parseEvery(whole: string, argument: string): ParsedSchedule {
   const allowed = '@every with a duration of at least 1s in whole seconds, such as 90s, 2m or 1h30m';
   const intervalMs = parseDuration(argument);
-  if (intervalMs === undefined) return refuse(whole, allowed, `'${argument.slice(0, 40)}' is no duration`);
+  if (intervalMs === undefined) return refuse(whole, allowed, `'${argument.slice(0, 40)}' is not a duration`);
   if (intervalMs < 1_000) return refuse(whole, allowed, 'the interval must be at least 1s');
   if (intervalMs % 1_000 !== 0) return refuse(whole, allowed, 'the interval must be whole seconds');
   return { type: 'schedule', schedule: { type: 'every', intervalMs } };
@@ -211,7 +211,7 @@ function parseAt(whole: string, argument: string): ParsedSchedule {
   if (atMs === undefined) {
     const allowed =
       '@at with a date and a time, such as 2030-01-31T09:30 on the clock of the job or 2030-01-31T09:30:00+01:00';
-    return refuse(whole, allowed, `'${argument.slice(0, 40)}' is no time`);
+    return refuse(whole, allowed, `'${argument.slice(0, 40)}' is not a time`);
   }
   return { type: 'schedule', schedule: { type: 'at', atMs } };
 }

@@ -83,7 +83,7 @@ export function limitWarnings(limits: readonly SharedLimit[], wanted: Units): re
   const { name, units, rate } = limit;
   const isSlow = rate !== undefined && rate.count < units;
   const most = isSlow ? `the limit gives ${writeRate(rate)}` : `the limit has ${units} in all`;
-  return [`limits.${name}: the job never runs, for it wants ${unitsOf(wanted, name)} units, and ${most}`];
+  return [`limits.${name}: the job can never run: it needs ${unitsOf(wanted, name)} units, and ${most}`];
 }
 
 function unitsOf(units: Units, name: string): number | undefined {

@@ -11,12 +11,12 @@ import { PRIORITY_MAX, RUN_KEY_BYTES_MAX, TERM_MS_MAX } from './run-terms.ts';
 const CALENDARS_MAX = 10;
 const DAY_MS = 86_400_000;
 const RUNS_MAX = 1_000_000;
-const UNLESS_SAID = 'A call that names another one has that';
+const UNLESS_SAID = 'A request can override it';
 
 const calendarNames = names(
   (text) => text.match(/[^\s,;]+/g) ?? [],
   CALENDARS_MAX,
-  `a list of 1 to ${CALENDARS_MAX} names of calendars`,
+  `a list of 1 to ${CALENDARS_MAX} calendar names`,
 );
 
 const SECRET_CHARACTERS_MIN = 8;
@@ -40,14 +40,14 @@ export const START_FIELDS = {
     standard: null,
     standardText: 'none',
     meaning:
-      'jobs that must have ended first: the job runs when all have succeeded since its last run, or, beside a schedule, at its nominal time once all have succeeded that day. `load failed` and `load ended` wait for other ends',
+      'job dependencies. Without a schedule, the job runs when all of them have succeeded since its last run. With a schedule, it runs at its scheduled time once all have succeeded that day. `load failed` and `load ended` wait for other outcomes',
     level: 9,
   }),
   afterAny: field({
     json: 'after_any',
     kind: flag,
     standard: false,
-    meaning: 'whether one of the jobs in `after` is enough, and each of their ends starts a run',
+    meaning: 'run each time any one of the jobs in `after` finishes as required, instead of waiting for all of them',
     level: 9,
   }),
   calendars: field({
@@ -55,8 +55,7 @@ export const START_FIELDS = {
     kind: calendarNames,
     standard: null,
     standardText: 'none',
-    meaning:
-      'names of [calendars](../schedules.md#calendars): on their closed days and hours the job does not run by its schedule',
+    meaning: 'names of [calendars](../schedules.md#calendars) whose closed days and hours suppress scheduled runs',
     level: 9,
   }),
   onClosed: field({
@@ -64,7 +63,7 @@ export const START_FIELDS = {
     kind: choice('skip', 'next', 'previous'),
     standard: 'skip',
     meaning:
-      'what becomes of a nominal time on a closed day: it is skipped, or moves to the same time of the next or the previous business day. It is skipped if 31 days in a row are closed',
+      'what to do with a scheduled time on a closed day: skip it, or move it to the same time on the next or previous business day. It is skipped if 31 consecutive days are closed',
     level: 9,
   }),
   clockChange: field({
@@ -73,7 +72,7 @@ export const START_FIELDS = {
     standard: null,
     standardText: '`skip`, `twice`',
     meaning:
-      'when the clock changes: `missing` times are skipped, or run at the next moment that exists, and `repeated` times run twice or once',
+      'daylight saving time (DST) policy: `missing` times are skipped or run right after the gap, and `repeated` times run twice or once',
     level: 9,
   }),
   jitterMs: field({
@@ -82,7 +81,7 @@ export const START_FIELDS = {
     standard: null,
     standardText: 'none',
     meaning:
-      'how much later than its nominal time a run may start, at most `24h`: by its name each job has a delay of its own, which never reaches the next time',
+      'maximum delay after the scheduled time, up to `24h`. Each job gets a fixed delay derived from its name, which never reaches the next scheduled time',
     level: 9,
   }),
   webhookSecret: field({
@@ -91,7 +90,7 @@ export const START_FIELDS = {
     standard: '',
     standardText: 'none: no webhook',
     meaning:
-      'each `POST /v1/hooks/<job>` that knows this secret starts a run, without a token; `secret:NAME` works too',
+      'each `POST /v1/hooks/<job>` that presents this secret starts a run, without a token; `secret:NAME` also works',
     level: 9,
   }),
   natsSubjects: field({
@@ -100,7 +99,7 @@ export const START_FIELDS = {
     standard: null,
     standardText: 'none',
     meaning:
-      'each message on one of these subjects of NATS, such as `orders.created` or `orders.*`, starts a run. One server gets each of them, as a member of the queue `carillon-<cluster>` (`carillon-<cluster>-<hash>` for a subject with wildcards), and keeps it for up to a minute while nobody leads. Messages with the same `Nats-Msg-Id` start one run until ten minutes after its end',
+      'NATS subjects, such as `orders.created` or `orders.*`, on which each message starts a run. One server receives each message through the queue group `carillon-<cluster>` (`carillon-<cluster>-<hash>` for a subject with wildcards), and buffers it for up to a minute while there is no leader. Messages with the same `Nats-Msg-Id` are deduplicated until ten minutes after their run ends',
     level: 9,
   }),
   inputs: field({
@@ -109,7 +108,7 @@ export const START_FIELDS = {
     standard: null,
     standardText: 'none',
     meaning:
-      'parameters of a run, such as `{"city": "Rome|Paris"}`: values that are allowed, with the default in front. A command finds them as variables, a function in its input',
+      'run parameters, such as `{"city": "Rome|Paris"}`, which lists the allowed values with the default first. A command receives them as environment variables, a function in its input',
     option: 'inputs',
     level: 9,
   }),
@@ -117,9 +116,9 @@ export const START_FIELDS = {
     json: 'gather',
     kind: duration(DAY_MS),
     standard: null,
-    standardText: 'each has its own',
+    standardText: 'one run per event',
     meaning:
-      'how long a run waits for further events before it begins, at most `24h`: they share it, and the newest gives the payload',
+      'how long a run waits for more events before it starts, up to `24h`. The events share one run, which gets the newest payload',
     level: 9,
   }),
   maxRuns: field({
@@ -127,8 +126,7 @@ export const START_FIELDS = {
     kind: count(1, RUNS_MAX),
     standard: null,
     standardText: 'no end',
-    meaning:
-      'the schedule ends after so many runs: each nominal time that has started one counts, and no run that somebody or something else has started',
+    meaning: 'end the schedule after this many scheduled runs; other runs do not count',
     level: 9,
   }),
   blackout: field({
@@ -137,7 +135,7 @@ export const START_FIELDS = {
     standard: null,
     standardText: 'none',
     meaning:
-      'names of [calendars](../schedules.md#blackouts) in whose closed days and hours the job never runs, whatever starts it: what runs is ended, and what would start waits. A changed calendar counts at once, so present hours that you add end the job now',
+      'names of [calendars](../schedules.md#blackouts) whose closed days and hours block all runs, whatever triggers them: running attempts are terminated and new runs wait. Calendar changes apply immediately, so closing the current hour terminates the job now',
     level: 9,
   }),
   delayMs: field({
@@ -145,7 +143,7 @@ export const START_FIELDS = {
     kind: duration(TERM_MS_MAX),
     standard: null,
     standardText: 'none',
-    meaning: `how much later a run begins that somebody or a program starts, at most ten years. ${UNLESS_SAID}`,
+    meaning: `default delay for manual and enqueued runs, at most ten years. ${UNLESS_SAID}`,
     level: 9,
   }),
   key: field({
@@ -153,14 +151,14 @@ export const START_FIELDS = {
     kind: textUpTo(RUN_KEY_BYTES_MAX),
     standard: '',
     standardText: 'none',
-    meaning: `the key of such runs: one with it is open at a time. ${UNLESS_SAID}`,
+    meaning: `default deduplication key for manual and enqueued runs: only one run per key is active at a time. ${UNLESS_SAID}`,
     level: 9,
   }),
   priority: field({
     json: 'priority',
     kind: count(0, PRIORITY_MAX),
     standard: 0,
-    meaning: `the priority of such runs among the waiting runs of the job. ${UNLESS_SAID}`,
+    meaning: `default priority of manual and enqueued runs among the job's waiting runs. ${UNLESS_SAID}`,
     level: 9,
   }),
 } as const;

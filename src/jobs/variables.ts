@@ -4,7 +4,7 @@ import type { Json } from './field-kinds.ts';
 export type Variables = Readonly<Record<string, string>>;
 
 export const VARIABLE_NAME = /^[A-Za-z_][A-Za-z0-9_]*$/;
-export const VARIABLE_NAMES = 'a name of letters, digits and _, which begins with no digit';
+export const VARIABLE_NAMES = 'a name of letters, digits and _ that does not start with a digit';
 
 /** On a parse error, returns the offending fragment. */
 export function readVariables(text: string): Variables | string {

@@ -8,7 +8,7 @@ import { nearestName } from '../base/nearest-name.ts';
 import { zoneOfWindows } from './windows-zones.ts';
 import type { Zones } from './zone.ts';
 
-export const ZONE = 'a name of the IANA time zone database, such as Europe/Berlin';
+export const ZONE = 'an IANA time zone name, such as Europe/Berlin';
 
 /** Returns why a new job may not use the zone, or undefined if it may. */
 export function zoneMistake(zones: Zones, name: string): string | undefined {
@@ -36,7 +36,7 @@ export function mistakableZoneWarning(name: string): string | undefined {
     ['EST', 'America/New_York'],
     ['MST', 'America/Denver'],
   ]).get(name.toUpperCase());
-  return withSummerTime && `the zone ${name} has no summer time: ${withSummerTime} has`;
+  return withSummerTime && `the zone ${name} has no daylight saving time: ${withSummerTime} has`;
 }
 
 /** All three-letter names in the IANA data. ICU adds 25 more, and the `SystemV/` zones. */

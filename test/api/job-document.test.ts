@@ -236,7 +236,10 @@ for (const [changes, message] of [
   [{ start_within: '500ms' }, /^job a: start_within "500ms": is too short; allowed: a duration of at least 1s$/],
   [{ notify: { on: 'failed, late' } }, /^job a: notify\.on "late": is not allowed; allowed: a list of started, /],
   [{ retries: '3' }, /^job a: retries "3": is a string; allowed: a whole number from 0 to 4294967295$/],
-  [{ executor: null }, /^job a: executor: neither a command nor an executor is named; allowed: shell, http, function$/],
+  [
+    { executor: null },
+    /^job a: executor: either a command or an executor is required; allowed: shell, http, function$/,
+  ],
 ] as const) {
   test(`${JSON.stringify(changes)} is refused in words that say what to do`, () => {
     assert.throws(() => read(changes), { message });

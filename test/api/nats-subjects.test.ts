@@ -187,8 +187,8 @@ test('a lost connection is counted, since NATS does not say how many messages it
 
 test('subjects of the cluster, of NATS, and two for one message are refused with what is allowed', () => {
   const refused: readonly (readonly [given: string, said: RegExp])[] = [
-    ['carillon.dev.api.job.run', /subject of the cluster/],
-    ['$SYS.>', /subject of the cluster or of NATS/],
+    ['carillon.dev.api.job.run', /reserved for the cluster/],
+    ['$SYS.>', /reserved for the cluster or for NATS/],
     ['>', /between the servers/],
     ['*.created', /between the servers/],
     ['orders.*, orders.created', /two runs/],

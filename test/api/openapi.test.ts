@@ -21,6 +21,6 @@ test('the OpenAPI document says for each option of a job which executor has it, 
 
   const { components } = json as { components: { schemas: { JobDocument: unknown } } };
   const text = JSON.stringify(components.schemas.JobDocument);
-  assert.match(text, /"brokerAddress":\{"description":"kafka: the brokers to ask first/);
-  assert.match(text, /"url":\{"description":"http: the address\\nnats: the servers/);
+  assert.match(text, /"brokerAddress":\{"description":"kafka: comma-separated bootstrap brokers/);
+  assert.match(text, /"url":\{"description":"http: the URL\\nnats: comma-separated server URLs/);
 });

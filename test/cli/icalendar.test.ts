@@ -198,7 +198,10 @@ test('a line that is no day is named as an editor counts lines', async (context)
   const file = join(directory, 'closed.txt');
   writeFileSync(file, '# ours\n\nsat-sun\nsomeday\n');
 
-  await assert.rejects(readClosures(file), /closed\.txt, line 4: 'someday' is no day and no hours; allowed: such as/);
+  await assert.rejects(
+    readClosures(file),
+    /closed\.txt, line 4: 'someday' is not a day or a time range; allowed: such as/,
+  );
 });
 
 test('a calendar file in another encoding is named in a whole sentence', async (context) => {

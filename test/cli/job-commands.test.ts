@@ -296,7 +296,7 @@ test('the help of put is plain text in lines of a terminal', async () => {
   assert.doesNotMatch(options, /\]\(|`/);
   assert.match(
     options.replace(/\s+/g, ' '),
-    /how much of each shared limit a run takes .*, such as db-prod=1\. .* \(repeatable; <name>- takes one away\)/,
+    /how many units of each concurrency limit a run holds .*, such as db-prod=1\. .* \(repeatable; <name>- takes one away\)/,
   );
   assert.deepEqual(
     options.split('\n').filter((line) => line.length > 80),

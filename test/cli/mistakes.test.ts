@@ -74,7 +74,7 @@ for (const [what, args, input, expected] of [
     'a line of a crontab without a command',
     ['job', 'put', '--name', 'a', '--schedule', '0 3 * * * /bin/backup.sh'],
     '',
-    /^carillon: job a: schedule .*: is a whole line of a crontab; allowed: schedule "0 3 .*, and command "\/bin\/backup/,
+    /^carillon: job a: schedule .*: is a whole crontab line; allowed: schedule "0 3 .*, and command "\/bin\/backup/,
   ],
   [
     'an option of the executor as a flag',

@@ -40,10 +40,7 @@ test('a preview takes the name of a job, and refuses what is neither a job nor a
   const nobody = await cli(['schedule', 'preview', 'nobody']);
 
   assert.match(job.out, /^@every 2m: every 2 minutes, counted from when the job was first stored \(Asia\/Tokyo\)\n/);
-  assert.match(
-    crontab.error,
-    /is a whole line of a crontab; allowed: schedule "0 3 \* \* \*", and command "\/bin\/true"/,
-  );
+  assert.match(crontab.error, /is a whole crontab line; allowed: schedule "0 3 \* \* \*", and command "\/bin\/true"/);
   assert.match(nobody.error, /there is no job 'nobody'/);
   assert.deepEqual([job.code, crontab.code, nobody.code], [0, 125, 125]);
 });

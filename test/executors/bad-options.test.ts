@@ -18,8 +18,8 @@ const good: Readonly<Record<string, Config>> = {
 };
 
 const bad: readonly (readonly [executor: string, key: string, value: Json, message: RegExp, allowed: RegExp])[] = [
-  ['shell', 'command', '', /needs it/, /not empty/],
-  ['shell', 'command', ' \t', /needs it/, /not empty/],
+  ['shell', 'command', '', /needs it/, /non-empty string/],
+  ['shell', 'command', ' \t', /needs it/, /non-empty string/],
   ['shell', 'command', 7, /not a string/, /a string/],
   ['shell', 'command', `echo 'open`, /left open/, /quotes are closed.*"shell": "true"/],
   ['shell', 'command', 'echo open\\', /left open/, /quotes are closed/],
@@ -36,9 +36,9 @@ const bad: readonly (readonly [executor: string, key: string, value: Json, messa
   ['shell', 'su', ':wheel', /cannot be read/, /user:group/],
   ['shell', 'payload', 'no base64!', /not base64/, /base64/],
   ['shell', 'payload', 'YWJjZ', /not base64/, /base64/],
-  ['http', 'method', '', /needs it/, /not empty/],
+  ['http', 'method', '', /needs it/, /non-empty string/],
   ['http', 'method', 'G ET', /cannot be read/, /such as GET/],
-  ['http', 'url', '', /needs it/, /not empty/],
+  ['http', 'url', '', /needs it/, /non-empty string/],
   ['http', 'url', 'ftp://x', /cannot be read/, /begins with http:\/\//],
   ['http', 'url', 'http://', /cannot be read/, /begins with http:\/\//],
   ['http', 'headers', 'no colon', /cannot be read/, /lines of "Name: value"/],
@@ -53,7 +53,7 @@ const bad: readonly (readonly [executor: string, key: string, value: Json, messa
   ['http', 'expectBody', '(', /not a regular expression/, /a regular expression of at most 1000 characters/],
   ['http', 'expectBody', '\\Aok', /JavaScript has no \\A/, /a regular expression/],
   ['http', 'tlsNoVerifyPeer', 'please', /cannot be read/, /true or false/],
-  ['function', 'module', '', /needs it/, /not empty/],
+  ['function', 'module', '', /needs it/, /non-empty string/],
   ['function', 'timeout', '-5s', /cannot be read/, /a duration such as 90s/],
   ['function', 'mem_limit', 'x', /cannot be read/, /a size, such as 512MB/],
   ['function', 'input', 'x'.repeat(INPUT_BYTES_MAX), /too large/, /at most 65536 bytes/],
@@ -129,7 +129,7 @@ test('an option that was misspelt is named before the one that is missing', () =
     {
       field: 'executor_config.command',
       value: null,
-      allowed: 'a text that is not empty',
+      allowed: 'a non-empty string',
       message: 'the shell executor needs it',
     },
   ]);

@@ -137,8 +137,11 @@ test('manifests with faults are left out, each with all its faults in the log', 
   assert.equal(errors.length, 5, errors.join('\n'));
   const faulty = errors.find((error) => error.includes('faulty.json')) ?? '';
   assert.match(faulty, /there is no field comand \(did you mean command\?\)/);
-  assert.match(faulty, /options\.size\.type "int": is no type; allowed: string, number, boolean, duration, json/);
-  assert.match(faulty, /options\.timeout \{\}: is there for all programs; allowed: another name/);
+  assert.match(
+    faulty,
+    /options\.size\.type "int": is not a known type; allowed: string, number, boolean, duration, json/,
+  );
+  assert.match(faulty, /options\.timeout \{\}: is a built-in option; allowed: another name/);
 });
 
 const EXAMPLES = join(projectRoot(), 'examples', 'executors');

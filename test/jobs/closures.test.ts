@@ -165,17 +165,17 @@ test('weekdays may be a list, and hours that pass midnight end on the next day',
 
 test('a closure that is nearly right is refused with its reason', () => {
   const cases = [
-    ['2026-02-30', /^names a day that does not exist$/],
+    ['2026-02-30', /^has a date that does not exist$/],
     ['2026-12-24..2026-12-20', /^ends before it begins/],
     ['12-24..2026-12-25', /^has a year at one end only$/],
     ['2000-01-01..2026-01-01', /^has more than 3660 days$/],
-    ['sat 18:00-24:30', /^has a time that no day has$/],
-    ['sat 18:00-18:00', /^has hours that end when they begin$/],
+    ['sat 18:00-24:30', /^has an invalid time of day$/],
+    ['sat 18:00-18:00', /^has an empty time range$/],
     ['02-28 22:00-06:00', /write a line for each day$/],
     ['open sat 10:00-12:00', /only whole days/],
     ['sat 10:00-12:00 +01:00', /needs a date with its year$/],
-    ['month', /^is no day and no hours$/],
-    ['sat,someday', /^is no day and no hours$/],
+    ['month', /^is not a day or a time range$/],
+    ['sat,someday', /^is not a day or a time range$/],
   ] as const;
   for (const [text, reason] of cases) {
     const faults: Fault[] = [];
@@ -193,5 +193,5 @@ test('a calendar whose closures name too many days together is a fault, since no
     return faults.map(({ field, message }) => `${field} ${message}`);
   };
 
-  assert.deepEqual([faultsOf(27), faultsOf(28)], [[], ['closed.27 names too many days, with those before it']]);
+  assert.deepEqual([faultsOf(27), faultsOf(28)], [[], ['closed.27 makes the calendar exceed its limit on days']]);
 });

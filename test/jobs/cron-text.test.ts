@@ -78,7 +78,7 @@ test('what cannot be read is refused with part, value, what is allowed and posit
     ['0 0 * 32 * *', /^day of month: '32' must be 1-31 \(field 4 of 6\)$/],
     ['0 0 * 0 * *', /^day of month: '0' must be 1-31/],
     ['0 0 * * 13 *', /^month: '13' must be 1-12 or jan-dec \(field 5 of 6\)$/],
-    ['0 9 * * mon, fri', /^a blank beside a comma begins another field: write '0 9 \* \* mon,fri'$/],
+    ['0 9 * * mon, fri', /^a space next to a comma starts a new field: write '0 9 \* \* mon,fri'$/],
     ['0 0 * * foo *', /^month: 'foo' must be/],
     ['0 0 * * * 8', /^day of week: '8' must be 0-7 or sun-sat \(field 6 of 6\)$/],
     ['0 0 * * * jan', /^day of week: 'jan'/],

@@ -21,8 +21,7 @@ test('a whole line of a crontab is recognised, and its parts are told where they
     ['0 3 * * * date +\\%F', 'schedule "0 3 * * *", and command "date +%F"'],
     ['# nightly\n0 3 * * * /bin/true # all', 'schedule "0 3 * * *", and command "/bin/true"'],
   ];
-  for (const [text, allowed] of table)
-    assert.deepEqual(refusalOf(text), ['is a whole line of a crontab', allowed], text);
+  for (const [text, allowed] of table) assert.deepEqual(refusalOf(text), ['is a whole crontab line', allowed], text);
 });
 
 test('what else stands in a crontab is recognised', () => {

@@ -128,8 +128,8 @@ test('a job that runs on all nodes without saying so is warned about', () => {
   assert.deepEqual(checkJob(job({ tags: null }), { ...context, defaultTargets: 1 }).warnings, []);
 });
 
-const WAIT = 'wait until one comes, but a scheduled run is missed at the next nominal time';
-const FATE = `runs by hand are refused; other runs ${WAIT}`;
+const WAIT = 'wait until one comes, but a scheduled run is missed at the next scheduled time';
+const FATE = `manual runs are refused; other runs ${WAIT}`;
 
 test('a job that no live node can run is warned about', () => {
   const tags = { my_role: 'web:1', dc: 'dc1' };
@@ -145,11 +145,11 @@ test('a job that no live node can run is warned about', () => {
 });
 
 for (const [changes, fate] of [
-  [{ schedule: '@manually' }, 'runs by hand are refused until one comes'],
+  [{ schedule: '@manually' }, 'manual runs are refused until one comes'],
   [{ schedule: '@manually', delayMs: 5_000 }, 'runs wait until one comes'],
-  [{ schedule: '@at 2027-01-01T00:00:00Z' }, 'runs by hand are refused; other runs wait until one comes'],
-  [{ parentJob: 'other' }, 'runs by hand are refused; other runs wait until one comes'],
-  [{ startWithinMs: 5_000 }, 'runs by hand are refused; other runs are missed unless one comes within start_within'],
+  [{ schedule: '@at 2027-01-01T00:00:00Z' }, 'manual runs are refused; other runs wait until one comes'],
+  [{ parentJob: 'other' }, 'manual runs are refused; other runs wait until one comes'],
+  [{ startWithinMs: 5_000 }, 'manual runs are refused; other runs are missed unless one comes within start_within'],
 ] as const) {
   test(`without a node a job with ${JSON.stringify(changes)} is told: ${fate}`, () => {
     const [warning] = checkJob(job({ tags: { dc: 'dc1' }, ...changes }), context).warnings;
@@ -190,11 +190,11 @@ const PROCESSORS: readonly (readonly [processors: Job['processors'], said: strin
   [{ files: { logdir: '/srv' } }, 'the files processor ignores: logdir (did you mean log_dir?)'],
   [
     { http: {} },
-    'the http processor does nothing: processors.http.url: the http processor needs it; allowed: a text that is not empty',
+    'the http processor does nothing: processors.http.url: the http processor needs it; allowed: a non-empty string',
   ],
   [
     { http: { url: 'https://{{.NodeName}}/' } },
-    'the http processor does nothing: processors.http.url: is no such address; allowed: an address that begins with http:// or https://; variables may stand behind its host',
+    'the http processor does nothing: processors.http.url: is not a valid URL; allowed: an address that begins with http:// or https://; variables are allowed after the host',
   ],
 ];
 
@@ -361,8 +361,8 @@ test('a script with Windows line ends is kept with a warning where a shell reads
   const warningsOf = (command: string, shell: string) =>
     checkJob(job({ executorConfig: { command, shell } }), context).warnings.join();
 
-  assert.match(warningsOf('set -e\r\necho hi\r\n', 'true'), /^command has Windows line ends \(CR LF\)/);
-  assert.match(warningsOf('echo hi\r', 'true'), /Windows line ends/);
+  assert.match(warningsOf('set -e\r\necho hi\r\n', 'true'), /^command has Windows line endings \(CRLF\)/);
+  assert.match(warningsOf('echo hi\r', 'true'), /Windows line endings/);
   assert.equal(warningsOf("printf 'a\rb'\n", 'true'), '');
   assert.equal(warningsOf('echo hi\r\n', 'false'), '');
 });

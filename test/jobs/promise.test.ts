@@ -24,8 +24,8 @@ test('a promised time is a duration or a time of day, and is shown as it was mea
     assert.equal(value, read, given);
     if (value !== undefined) assert.equal(succeedBy.write(value), written);
   }
-  assert.deepEqual(faultsOf(succeedBy, '24:00'), ['field is no time']);
-  assert.deepEqual(faultsOf(succeedBy, '06:30 tomorrow'), ['field is no time']);
+  assert.deepEqual(faultsOf(succeedBy, '24:00'), ['field is not a time']);
+  assert.deepEqual(faultsOf(succeedBy, '06:30 tomorrow'), ['field is not a time']);
   assert.deepEqual(faultsOf(succeedBy, 'soon'), ['field is not a duration']);
   assert.deepEqual(faultsOf(succeedBy, '9000h'), ['field is out of range']);
   assert.deepEqual(faultsOf(succeedBy, 630), ['field has no unit']);
@@ -83,10 +83,10 @@ test('a promise or a notice that cannot come to anything is said when the job is
   );
   assert.deepEqual(checkPromises(job({ parentJob: 'other', mustSucceedBy: 1_000 })), []);
   assert.deepEqual(promiseWarnings(job({ mustStartWithinMs: 1 }), { type: 'manual' }), [
-    'must_start_within without effect: runs by hand have no nominal time',
+    'must_start_within without effect: manual runs have no scheduled time',
   ]);
   assert.deepEqual(promiseWarnings(job({ notify: { on: ['failed'] } }), null), [
-    'notify tells nobody: set owner_email, or notify.to',
+    'notify has no recipient: set owner_email, or notify.to',
   ]);
   assert.deepEqual(promiseWarnings(job({ notify: { after: 3 } }), null), []);
 });

@@ -13,6 +13,6 @@ test('a job that wants more units than its limit has is warned of, unless the li
   assert.deepEqual(warned, [
     [],
     [],
-    ['limits.db: the job never runs, for it wants 3 units, and the limit has 2 in all'],
+    ['limits.db: the job can never run: it needs 3 units, and the limit has 2 in all'],
   ]);
 });

@@ -8,7 +8,7 @@ function doubtsOf(executorConfig: Job['executorConfig'], env: Job['env'] = null)
 }
 
 test('a variable in env is not replaced, and the put says so', () => {
-  const message = 'env: PATH holds the text $PATH, which nothing replaces: set PATH in the command';
+  const message = 'env: PATH holds the text $PATH, which is not expanded: set PATH in the command';
 
   assert.deepEqual(doubtsOf({ command: 'x', env: 'A=1,PATH=/opt/bin:$PATH' }), [message]);
   assert.deepEqual(doubtsOf({ command: 'x' }, { PATH: '/opt/bin:$PATH' }), [message]);
@@ -17,7 +17,7 @@ test('a variable in env is not replaced, and the put says so', () => {
 
 test('a home directory in cwd is not replaced, and the put says so', () => {
   for (const cwd of ['~/app', '~deploy/app', '$HOME/app'])
-    assert.match(String(doubtsOf({ command: 'x', cwd })), /whole path/);
+    assert.match(String(doubtsOf({ command: 'x', cwd })), /full path/);
 });
 
 test('passwords, prices and patterns raise no doubt', () => {

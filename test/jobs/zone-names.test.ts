@@ -108,7 +108,7 @@ test('names that are right and often mistaken bring a warning', () => {
   const table: readonly (readonly [string, string | undefined])[] = [
     ['Etc/GMT+5', 'the zone Etc/GMT+5 is 5 h behind UTC'],
     ['Etc/GMT-2', 'the zone Etc/GMT-2 is 2 h ahead of UTC'],
-    ['EST', 'the zone EST has no summer time: America/New_York has'],
+    ['EST', 'the zone EST has no daylight saving time: America/New_York has'],
     ['Etc/GMT', undefined],
     ['Etc/GMT+0', undefined],
     ['CET', undefined],

@@ -137,7 +137,7 @@ const FAULTY: readonly (readonly [file: Json, fault: string])[] = [
     'messages-file.receivers.ops.type: is "slak", which is not known (did you mean slack?)',
   ],
   [{ receivers: { ops: { type: 'slack' } } }, 'messages-file.receivers.ops.url: the receiver needs it'],
-  [{ receivers: { ops: { type: 'slack', url: 'ftp://x' } } }, 'messages-file.receivers.ops.url: is no such address'],
+  [{ receivers: { ops: { type: 'slack', url: 'ftp://x' } } }, 'messages-file.receivers.ops.url: is not a valid URL'],
   [
     { receivers: { ops: { type: 'slack', url: HOOK, chanel: 'x' } } },
     'messages-file.receivers.ops.chanel: is not known',

@@ -8,7 +8,7 @@ const WORDS = 'words with closed quotes and no operators of a shell, such as sh 
 export const CONTAINER = executorKind({
   label: 'Container',
   meaning:
-    'runs a container with Docker or Podman, and removes it. With `tcp://` in `DOCKER_HOST`, `DOCKER_TLS_VERIFY` and `DOCKER_CERT_PATH` count too',
+    'runs a container with Docker or Podman, then removes it. If `DOCKER_HOST` uses `tcp://`, `DOCKER_TLS_VERIFY` and `DOCKER_CERT_PATH` also apply',
   task: 'image',
   payload: null,
   hasMemoryLimit: true,
@@ -16,37 +16,41 @@ export const CONTAINER = executorKind({
     image: needed(text({ meaning: 'the image', form: { label: 'Image', placeholder: 'alpine:3.22' } })),
     command: words({
       isCommandLine: true,
-      meaning: 'what the container runs, split into words; `sh -c "…"` for a shell',
-      standard: 'as the image says',
+      meaning: 'the container\'s command, split into words; use `sh -c "…"` for a shell',
+      standard: 'set by the image',
       form: { label: 'Command', placeholder: 'echo hello' },
     }),
     env: environment({
-      meaning: 'variables, as an object or as `A=1,B=2`',
+      meaning: 'environment variables, as an object or as `A=1,B=2`',
       form: { label: 'Variables', placeholder: 'A=1,B=2' },
     }),
     volumes: parsed(
       {
-        meaning:
-          'what is mounted, with commas between: `/host/folder:/folder`, `name:/folder` or `/host/folder:/folder:ro`',
+        meaning: 'comma-separated mounts: `/host/folder:/folder`, `name:/folder` or `/host/folder:/folder:ro`',
         form: { label: 'Volumes', placeholder: '/srv/reports:/reports' },
       },
       { type: 'list', parse: parseVolumes, allowed: 'source:/folder,source:/folder:ro', otherwise: [] },
     ),
-    entrypoint: words({ isCommandLine: true, meaning: 'in place of the entry point of the image' }),
-    user: text({ meaning: '`user` or `user:group` in the container', standard: 'as the image says' }),
-    cwd: text({ meaning: 'the directory in which the command runs', standard: 'as the image says' }),
-    network: text({ meaning: 'such as `host`, `none` or the name of a network', standard: "the engine's own" }),
+    entrypoint: words({ isCommandLine: true, meaning: "overrides the image's entry point" }),
+    user: text({ meaning: '`user` or `user:group` in the container', standard: 'set by the image' }),
+    cwd: text({ meaning: "the command's working directory", standard: 'set by the image' }),
+    network: text({
+      meaning: 'the network, such as `host`, `none` or a network name',
+      standard: "the engine's default",
+    }),
     pull: choice(
-      { meaning: '`missing`: the image is pulled if the node lacks it', standard: '`missing`' },
+      {
+        meaning: 'when to pull the image; `missing` pulls it only if the node does not have it',
+        standard: '`missing`',
+      },
       ['missing', 'always', 'never'],
       'missing',
     ),
     auth_file: text({
-      meaning:
-        'a file on the node with the credentials of registries, as `docker login` writes it; credential helpers are not run',
+      meaning: 'registry credentials file on the node, as written by `docker login`; credential helpers are not run',
       standard: '`config.json` in `DOCKER_CONFIG` or in `~/.docker`',
     }),
-    timeout: duration({ meaning: 'how long an attempt may take, with the pull of the image' }),
+    timeout: duration({ meaning: 'time limit for each attempt, including the image pull' }),
     mem_limit: size({ meaning: 'how much memory the container may use' }),
   },
 });
@@ -64,7 +68,7 @@ export function environment(about: OptionWords) {
   return parsed(about, {
     type: 'object of strings',
     parse,
-    allowed: 'NAME=value,NAME=value, or an object of texts',
+    allowed: 'NAME=value,NAME=value, or an object of strings',
     otherwise: {},
   });
 }

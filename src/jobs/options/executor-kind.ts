@@ -49,7 +49,7 @@ export function executorKind<Table extends OptionTable>(
  * The `timeout` option for remote calls, in ms. Accepts seconds (as in Dkron) or a duration; 0 means the timer maximum.
  */
 export const ANSWER_LIMIT = parsed(
-  { meaning: 'how long an attempt may take; a number without a unit means seconds', standard: '`30s`' },
+  { meaning: 'time limit for each attempt; a number without a unit means seconds', standard: '`30s`' },
   {
     type: 'duration',
     parse: parseLimit,

@@ -15,13 +15,13 @@ export const FUNCTION = executorKind({
       }),
     ),
     export: text({
-      meaning: 'the name under which the module exports the function. What it prints after its return is lost',
+      meaning: 'the name of the exported function. Anything it prints after returning is lost',
       standard: '`default`',
     }),
     input: {
       ...text({
         meaning:
-          'what the function is given, at most 64 KiB. JavaScript rounds numbers above 2⁵³: `inputText` in the context has them as written',
+          "the function's input, at most 64 KiB. JavaScript rounds numbers above 2⁵³; `inputText` in the context has the original text",
         form: { label: 'Input', placeholder: '{"rows": 4}' },
       }),
       type: 'JSON',

@@ -3,12 +3,10 @@ import { base64, needed, type OptionValues, text, texts } from './option.ts';
 import type { OptionReader } from './option-reader.ts';
 
 const options = {
-  project: needed(
-    text({ meaning: 'the project of Google Cloud', form: { label: 'Project', placeholder: 'my-project' } }),
-  ),
-  topic: needed(text({ meaning: 'where the message goes', form: { label: 'Topic', placeholder: 'orders' } })),
+  project: needed(text({ meaning: 'the Google Cloud project', form: { label: 'Project', placeholder: 'my-project' } })),
+  topic: needed(text({ meaning: 'the topic to publish to', form: { label: 'Topic', placeholder: 'orders' } })),
   data: base64({ meaning: 'the message', form: { label: 'Message in base64', lines: 2, placeholder: 'aGVsbG8=' } }),
-  attributes: texts({ meaning: 'what stands beside the message, as a JSON object' }),
+  attributes: texts({ meaning: 'message attributes, as a JSON object' }),
   timeout: ANSWER_LIMIT,
 };
 

@@ -29,7 +29,7 @@ const NOWHERE: GrpcTarget = { server: '', isTls: false, service: '', method: '' 
 
 export const GRPC = executorKind({
   label: 'gRPC call',
-  meaning: 'calls a method of a gRPC server that has the reflection service, and keeps the answer',
+  meaning: 'calls a method on a gRPC server that supports reflection, and stores the response',
   task: 'url',
   payload: { option: 'body' },
   hasMemoryLimit: false,
@@ -38,7 +38,7 @@ export const GRPC = executorKind({
     url: needed(
       parsed(
         {
-          meaning: 'server, service and method; with `https://` before them by TLS',
+          meaning: 'server, service and method; prefix with `https://` for TLS',
           form: { label: 'Method', placeholder: '10.0.0.5:9000/shop.Orders/Close' },
         },
         { type: 'string', parse: parseTarget, allowed: 'host:port/package.Service/Method', otherwise: NOWHERE },
@@ -50,7 +50,7 @@ export const GRPC = executorKind({
       { type: 'string', parse: parseMetadata, allowed: METADATA, otherwise: [] },
     ),
     expectCode: parsed(
-      { meaning: 'the status that is a success, as number or name', standard: '`0`, that is `OK`' },
+      { meaning: 'the status that counts as success, by number or name', standard: '`0`, that is `OK`' },
       { type: 'string', parse: parseCode, allowed: `0 to 16, or a name such as ${GRPC_CODES[5]}`, otherwise: 0 },
     ),
     timeout: ANSWER_LIMIT,

@@ -140,4 +140,4 @@ export const HEADERS = 'lines of "Name: value", or a JSON list of them, such as 
 const TIMEOUT = 'seconds, such as 30, or a duration such as 90s; at most 24 days; 0 for no limit';
 const ANY_STATUS =
   'expectCode is missing: the run succeeds whatever the status, 503 too; set it to the codes of a success, such as 200';
-const CODES = 'status codes with commas between, such as 200,206';
+const CODES = 'comma-separated status codes, such as 200,206';

@@ -16,15 +16,15 @@ const options = {
   brokerAddress: needed(
     parsed(
       {
-        meaning: 'the brokers to ask first, with commas between',
+        meaning: 'comma-separated bootstrap brokers',
         form: { label: 'Brokers', placeholder: '10.0.0.5:9092' },
       },
-      { type: 'string', parse: parseBrokers, allowed: 'host:port, several with commas between', otherwise: [] },
+      { type: 'string', parse: parseBrokers, allowed: 'host:port, or a comma-separated list of them', otherwise: [] },
     ),
   ),
   topic: needed(
     parsed(
-      { meaning: 'where the message goes', form: { label: 'Topic', placeholder: 'orders' } },
+      { meaning: 'the topic to publish to', form: { label: 'Topic', placeholder: 'orders' } },
       {
         type: 'string',
         parse: (given) => (/^[\w.-]{1,249}$/.test(given) ? given : undefined),
@@ -33,23 +33,23 @@ const options = {
       },
     ),
   ),
-  key: text({ meaning: 'messages of one key keep their order', form: { label: 'Key' } }),
+  key: text({ meaning: 'the message key; messages with the same key stay in order', form: { label: 'Key' } }),
   message: text({ meaning: 'the message', form: { label: 'Message', lines: 2 } }),
   tlsEnable: truth({ meaning: 'whether the connection uses TLS' }),
-  tlsInsecureSkipVerify: truth({ meaning: "whether the brokers' certificates are not checked" }),
-  saslUsername: text({ meaning: 'the user, if the brokers ask for one' }),
+  tlsInsecureSkipVerify: truth({ meaning: "skip verification of the brokers' certificates" }),
+  saslUsername: text({ meaning: 'the SASL user name, if the brokers require one' }),
   saslPassword: text({ meaning: "the user's password" }),
   saslMechanism: parsed(
-    { meaning: 'how the user proves to know the password: `sha256`, `sha512` or `plain`' },
+    { meaning: 'the SASL mechanism: `sha256`, `sha512` or `plain`' },
     { type: 'string', parse: parseMechanism, allowed: MECHANISMS_ALLOWED, otherwise: null },
   ),
-  debug: text({ meaning: 'any text: the output says more' }),
+  debug: text({ meaning: 'any non-empty value makes the output more detailed' }),
   timeout: ANSWER_LIMIT,
 };
 
 export const KAFKA = executorKind({
   label: 'Kafka message',
-  meaning: 'sends a message to a topic of Kafka, and waits until all replicas in sync have it',
+  meaning: 'sends a message to a Kafka topic and waits until all in-sync replicas have it',
   task: 'topic',
   payload: { option: 'message' },
   hasMemoryLimit: false,

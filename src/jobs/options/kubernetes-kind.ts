@@ -7,27 +7,27 @@ const options = {
   image: text({ meaning: 'the image', form: { label: 'Image', placeholder: 'alpine:3.22' } }),
   command: words({
     isCommandLine: true,
-    meaning: 'what the container runs, split into words; `sh -c "…"` for a shell',
-    standard: 'as the image says',
+    meaning: 'the container\'s command, split into words; use `sh -c "…"` for a shell',
+    standard: 'set by the image',
     form: { label: 'Command', placeholder: 'echo hello' },
   }),
-  env: environment({ meaning: 'variables, as an object or as `A=1,B=2`' }),
+  env: environment({ meaning: 'environment variables, as an object or as `A=1,B=2`' }),
   namespace: text({
-    meaning: 'where the Job runs',
-    standard: "that of the manifest, of the kubeconfig or of the node's pod",
+    meaning: 'the namespace of the Job',
+    standard: "from the manifest, the kubeconfig or the node's pod",
     form: { label: 'Namespace', placeholder: 'default' },
   }),
   service_account: text({ meaning: 'the service account of the pod', standard: '`default`' }),
   manifest: text({
     meaning:
-      'a whole Job, as YAML or JSON, in place of `image` and what belongs to it; of a CronJob its `jobTemplate`. Its `backoffLimit` counts, its `ttlSecondsAfterFinished` does not',
+      'a complete Job manifest in YAML or JSON, instead of `image` and its related options. For a CronJob, its `jobTemplate` is used. `backoffLimit` applies; `ttlSecondsAfterFinished` is ignored',
   }),
   kubeconfig: text({
-    meaning: 'a file on the node that says where the cluster is',
+    meaning: 'the kubeconfig file on the node',
     standard: "`KUBECONFIG`, `~/.kube/config`, or the service account of the node's pod",
   }),
-  context: text({ meaning: 'a context of that file', standard: 'its current one' }),
-  timeout: duration({ meaning: 'how long an attempt may take, with the wait for a place in the cluster' }),
+  context: text({ meaning: 'the kubeconfig context', standard: 'the current context' }),
+  timeout: duration({ meaning: 'time limit for each attempt, including the time until the pod is scheduled' }),
   mem_limit: size({ meaning: 'how much memory the container may use' }),
 };
 
@@ -42,7 +42,7 @@ export const KUBERNETES = executorKind({
   check({ image, manifest }: OptionValues<typeof options>, reader: OptionReader) {
     if (image.trim() === '' && manifest.trim() === '') reader.needed('image');
     else if (image !== '' && manifest !== '')
-      reader.fault('image', 'none beside manifest', 'has no use beside manifest');
+      reader.fault('image', 'either image or manifest', 'cannot be used together with manifest');
     const kind = kindIn(manifest);
     if (kind !== undefined && !KINDS.has(kind)) reader.fault('manifest', 'a Job or a CronJob', `is a ${kind}`);
   },

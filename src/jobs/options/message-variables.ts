@@ -7,19 +7,19 @@ import { choice, needed, type Option, type OptionWords, parsed } from './option.
 
 export const VARIABLES = {
   JobName: 'the name of the job',
-  Success: '`true` or `false`; in an `{{if}}` the latter does not count, unlike in Dkron',
-  Output: 'the end of its output; for processors all of it',
+  Success: '`true` or `false`; unlike in Dkron, `{{if}}` treats `false` as false',
+  Output: 'the end of the output; for processors, the full output',
   NodeName: 'the node that ran it',
-  StartTime: 'when the attempt began, such as `2026-12-24T03:00:00+01:00`, in the zone of the job',
+  StartTime: "when the attempt started, in the job's time zone, such as `2026-12-24T03:00:00+01:00`",
   FinishedAt: 'when it ended',
-  ReportingNode: 'the server that sends the message',
-  Report: 'all of this as text',
-  Happening: 'what the message is about, such as `failed`',
-  Title: 'a line for people, such as `backup failed: exit code 3`',
-  Reason: 'why, such as `exit code 3`',
-  Link: 'the address of the run on the web page',
+  ReportingNode: 'the server that sends the notification',
+  Report: 'a plain-text report of all the above',
+  Happening: 'the event type, such as `failed`',
+  Title: 'a one-line summary, such as `backup failed: exit code 3`',
+  Reason: 'the reason, such as `exit code 3`',
+  Link: 'the URL of the run in the web UI',
   Run: 'the id of the run',
-  Id: 'the id of the message, or of the execution for processors; the same if it comes again',
+  Id: 'the id of the notification, or of the execution for processors; unchanged on redelivery',
 } as const;
 
 export type Variables = Readonly<Record<keyof typeof VARIABLES, string>>;
@@ -61,7 +61,7 @@ export function addressTemplate(words: OptionWords): Option<(variables: Variable
   const option = template(words, ADDRESS, (text) => {
     const parsed = parseTemplate(text.trim(), NAMES);
     const isFixed = /^https?:\/\/[^/?#{}\s]+/i.test(text.trim());
-    if (!isFixed || !URL.canParse(parsed.render(SAMPLE))) throw new CodedError('invalid', 'is no such address');
+    if (!isFixed || !URL.canParse(parsed.render(SAMPLE))) throw new CodedError('invalid', 'is not a valid URL');
     return (variables: Variables) => new URL(parsed.render(variables, encodeURIComponent));
   });
   return needed({ ...option, read: (reader, name) => option.read(reader, name) ?? (() => NOWHERE) });
@@ -70,7 +70,7 @@ export function addressTemplate(words: OptionWords): Option<(variables: Variable
 /** Matches the field name at the start of a form body. */
 const FORM = /^\s*[\w-]+=/;
 const TEMPLATE = 'a template';
-const ADDRESS = 'an address that begins with http:// or https://; variables may stand behind its host';
+const ADDRESS = 'an address that begins with http:// or https://; variables are allowed after the host';
 /** A placeholder for when validation fails. */
 const NOWHERE = new URL('http://localhost/');
 
@@ -104,11 +104,11 @@ function isJsonText(text: string): boolean {
 /** The options of an outgoing HTTP request, shared by webhook notifications and the `http` processor. */
 
 export const REQUEST_OPTIONS = {
-  url: addressTemplate({ meaning: 'where it goes; variables may stand behind the host' }),
+  url: addressTemplate({ meaning: 'the URL; variables are allowed after the host' }),
   method: choice({ meaning: 'the method', standard: '`POST`' }, ['POST', 'PUT', 'PATCH', 'GET', 'DELETE'], 'POST'),
   headers: parsed(
-    { meaning: 'further headers: lines of `Name: value`, or a list or an object of them' },
+    { meaning: 'additional headers: lines of `Name: value`, or a list or an object of them' },
     { type: 'headers', parse: parseHeaders, allowed: HEADERS, otherwise: [] },
   ),
-  payload: bodyTemplate({ meaning: 'the body', standard: 'all that is known, as JSON' }),
+  payload: bodyTemplate({ meaning: 'the body', standard: 'all available data, as JSON' }),
 } as const;

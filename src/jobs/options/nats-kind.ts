@@ -7,7 +7,7 @@ const NOWHERE: NatsUrl = { servers: [] };
 
 export const NATS = executorKind({
   label: 'NATS message',
-  meaning: 'publishes a message to NATS, or sends a request and keeps its answer',
+  meaning: 'publishes a NATS message, or sends a request and stores the reply',
   task: 'subject',
   payload: { option: 'message' },
   hasMemoryLimit: false,
@@ -15,24 +15,24 @@ export const NATS = executorKind({
     url: needed(
       parsed(
         {
-          meaning: 'the servers, with commas between; `tls://` in place of `nats://` asks for TLS',
+          meaning: 'comma-separated server URLs; use `tls://` instead of `nats://` to require TLS',
           form: { label: 'Server', placeholder: 'nats://10.0.0.5:4222' },
         },
         {
           type: 'string',
           parse: parseServers,
-          allowed: 'nats://host:4222 or tls://host:4222, several with commas between',
+          allowed: 'nats://host:4222 or tls://host:4222, or a comma-separated list of them',
           otherwise: NOWHERE,
         },
       ),
     ),
     subject: needed(
       parsed(
-        { meaning: 'where the message goes', form: { label: 'Subject', placeholder: 'orders.close' } },
+        { meaning: 'the subject to publish to', form: { label: 'Subject', placeholder: 'orders.close' } },
         {
           type: 'string',
           parse: parseSubject,
-          allowed: 'words with dots between, such as orders.close',
+          allowed: 'dot-separated tokens, such as orders.close',
           otherwise: '',
         },
       ),
@@ -41,15 +41,15 @@ export const NATS = executorKind({
     mode: choice(
       {
         meaning:
-          '`publish`: nobody need receive the message; `request`: the run waits for an answer and keeps it as output; `jetstream`: a stream must have stored the message',
+          '`publish`: succeeds even without a subscriber; `request`: waits for a reply and stores it as output; `jetstream`: waits until a stream has stored the message',
         standard: '`publish`',
       },
       ['publish', 'request', 'jetstream'],
       'publish',
     ),
-    userName: text({ meaning: 'the user, if the server asks for one and `url` names none' }),
+    userName: text({ meaning: 'the user name, if the server requires one and `url` has none' }),
     password: text({ meaning: "the user's password" }),
-    debug: text({ meaning: 'any text: the output says more' }),
+    debug: text({ meaning: 'any non-empty value makes the output more detailed' }),
     timeout: ANSWER_LIMIT,
   },
 });

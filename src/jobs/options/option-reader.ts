@@ -60,7 +60,7 @@ export class OptionReader {
     const text = this.text(key);
     const value = this.#config[key];
     if (text.trim() !== '' || (value !== undefined && typeof value !== 'string')) return text;
-    this.fault(key, 'a text that is not empty', `the ${this.#owner.name} needs it`);
+    this.fault(key, 'a non-empty string', `the ${this.#owner.name} needs it`);
     return text;
   }
 

@@ -15,27 +15,26 @@ export interface ProcessorKind<Table extends OptionTable = OptionTable> {
 }
 
 const FORWARD = {
-  forward: text({ meaning: 'taken as Dkron has it, without effect: the stored output stays whole' }),
+  forward: text({ meaning: 'accepted for Dkron compatibility and ignored: the stored output is never replaced' }),
 } as const;
 
 export const PROCESSORS = {
-  log: { meaning: 'writes the output into the log of the leading server', options: FORWARD },
+  log: { meaning: "writes the output to the leader's log", options: FORWARD },
   syslog: {
-    meaning:
-      'sends each line to the syslog of the leading server, by its command `logger`, as `cron.info` of `carillon`',
-    options: { ...FORWARD, socket: text({ meaning: 'another socket of a syslog', standard: 'that of the system' }) },
+    meaning: "sends each line to the leader's syslog with `logger`, at priority `cron.info` with the tag `carillon`",
+    options: { ...FORWARD, socket: text({ meaning: 'an alternative syslog socket', standard: "the system's socket" }) },
   },
   files: {
-    meaning: 'writes the output into a file on the leading server, named after the execution: `<id>.log`',
-    options: { ...FORWARD, log_dir: text({ meaning: 'the folder', standard: '`/var/log/dkron`, as in Dkron' }) },
+    meaning: 'writes the output to `<id>.log` on the leader, named after the execution',
+    options: { ...FORWARD, log_dir: text({ meaning: 'the directory', standard: '`/var/log/dkron`, as in Dkron' }) },
   },
   fluent: {
     meaning:
-      'sends the output to Fluentd or Fluent Bit, by the forward protocol, to `FLUENTBIT_HOST`, `FLUENTBIT_PORT` (24224) and `FLUENTBIT_TAG` (`carillon`) in the environment of the servers',
+      "sends the output to Fluentd or Fluent Bit with the forward protocol. Set `FLUENTBIT_HOST`, `FLUENTBIT_PORT` (24224) and `FLUENTBIT_TAG` (`carillon`) in the servers' environment",
     options: FORWARD,
   },
   http: {
-    meaning: 'sends the output in a request, to a search engine or an object store for instance',
+    meaning: 'sends the output in an HTTP request, for example to a search engine or an object store',
     options: { ...FORWARD, ...REQUEST_OPTIONS },
   },
 } as const satisfies Readonly<Record<string, ProcessorKind>>;

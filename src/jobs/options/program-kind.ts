@@ -26,7 +26,7 @@ export type ManifestRead =
 const COMMON = {
   timeout: duration({ meaning: 'how long an attempt may take' }),
   mem_limit: size({ meaning: 'how much memory all its processes may use together' }),
-  payload: text({ meaning: 'what one run is given' }),
+  payload: text({ meaning: 'the payload of a run' }),
 };
 
 export type ProgramValues = OptionValues<typeof COMMON> & Readonly<Record<string, unknown>>;
@@ -38,17 +38,17 @@ export function readManifest(name: string, document: Json): ManifestRead {
   const faults: Fault[] = [];
   const fail: Fail = (field, value, allowed, message) => void faults.push({ field, value, allowed, message });
   const fields = isJsonMap(document) ? document : {};
-  if (!isJsonMap(document)) fail('', document, `an object with the fields ${FIELDS.join(', ')}`, 'is no object');
+  if (!isJsonMap(document)) fail('', document, `an object with the fields ${FIELDS.join(', ')}`, 'is not an object');
   else checkFields(document, '', FIELDS, fail);
   const { command = null, meaning = '', user = '', options: declared = {} } = fields;
   const words = readWords(command);
-  if (words === undefined) fail('command', command, 'a program and its arguments, as a list or a line', 'is none');
-  if (typeof meaning !== 'string') fail('meaning', meaning, 'a text', 'is no text');
-  if (typeof user !== 'string') fail('user', user, 'user, or user:group', 'is no text');
-  if (!isJsonMap(declared)) fail('options', declared, 'an object with a field for each option', 'is no object');
+  if (words === undefined)
+    fail('command', command, 'a program and its arguments, as a list or a line', 'is missing or invalid');
+  if (typeof meaning !== 'string') fail('meaning', meaning, 'a text', 'is not a string');
+  if (typeof user !== 'string') fail('user', user, 'user, or user:group', 'is not a string');
+  if (!isJsonMap(declared)) fail('options', declared, 'an object with a field for each option', 'is not an object');
   const own = Object.entries(isJsonMap(declared) ? declared : {}).map(([option, described]) => {
-    if (Object.hasOwn(COMMON, option))
-      fail(`options.${option}`, described, 'another name', 'is there for all programs');
+    if (Object.hasOwn(COMMON, option)) fail(`options.${option}`, described, 'another name', 'is a built-in option');
     return [option, readProgramOption(`options.${option}`, described, fail)] as const;
   });
   if (faults.length > 0 || words === undefined) return { type: 'faults', faults };
@@ -90,17 +90,17 @@ const OPTION_FIELDS = ['type', 'values', 'meaning', 'required', 'default'];
 /** `field` is the option's path in the manifest. The result is discarded if there is a validation error. */
 function readProgramOption(field: string, document: Json, fail: Fail): Option {
   if (!isJsonMap(document))
-    fail(field, document, `an object with some of the fields ${OPTION_FIELDS.join(', ')}`, 'is no object');
+    fail(field, document, `an object with some of the fields ${OPTION_FIELDS.join(', ')}`, 'is not an object');
   const fields = isJsonMap(document) ? document : {};
   checkFields(fields, `${field}.`, OPTION_FIELDS, fail);
   const { type: typeName = 'string', values, meaning = '', required = false, default: standard } = fields;
-  if (typeof meaning !== 'string') fail(`${field}.meaning`, meaning, 'a text', 'is no text');
-  if (typeof required !== 'boolean') fail(`${field}.required`, required, 'true or false', 'is neither');
+  if (typeof meaning !== 'string') fail(`${field}.meaning`, meaning, 'a text', 'is not a string');
+  if (typeof required !== 'boolean') fail(`${field}.required`, required, 'true or false', 'is not a boolean');
   const word = textOf(typeName);
   const type = Object.hasOwn(PROGRAM_TYPES, word) ? PROGRAM_TYPES[word] : undefined;
-  if (type === undefined) fail(`${field}.type`, typeName, Object.keys(PROGRAM_TYPES).join(', '), 'is no type');
+  if (type === undefined) fail(`${field}.type`, typeName, Object.keys(PROGRAM_TYPES).join(', '), 'is not a known type');
   const isList = Array.isArray(values) && values.length > 0 && values.every((value) => typeof value === 'string');
-  if (values !== undefined && !isList) fail(`${field}.values`, values, 'a list of texts', 'is no list of texts');
+  if (values !== undefined && !isList) fail(`${field}.values`, values, 'a list of strings', 'is not a list of strings');
   const words = {
     meaning: textOf(meaning),
     ...(standard === undefined ? {} : { standard: `\`${textOf(standard)}\`` }),
@@ -109,7 +109,7 @@ function readProgramOption(field: string, document: Json, fail: Fail): Option {
   const known = isList ? (values as readonly string[]) : null;
   const otherwise = standard === undefined ? null : parse(textOf(standard));
   if (otherwise === undefined || (known !== null && standard !== undefined && !known.includes(textOf(standard))))
-    fail(`${field}.default`, standard, known?.join(', ') ?? allowed, 'is no value of this option');
+    fail(`${field}.default`, standard, known?.join(', ') ?? allowed, 'is not a valid value for this option');
   const option = known === null ? typed() : chosen(known);
   return required === true ? needed<unknown>(option) : option;
 

@@ -9,7 +9,7 @@ const options = {
   url: needed(
     parsed(
       {
-        meaning: 'the server and the virtual host; `amqps://` asks for TLS',
+        meaning: 'the server and virtual host; use `amqps://` for TLS',
         form: { label: 'Server', placeholder: 'amqp://user:password@10.0.0.5:5672/' },
       },
       { type: 'string', parse: parseUrl, allowed: 'amqp://host:5672/ or amqps://host:5671/', otherwise: NOWHERE },
@@ -18,25 +18,25 @@ const options = {
   exchange: text({ meaning: 'the exchange that receives the message', standard: 'the default one, `amq.default`' }),
   'queue.name': needed(
     text({
-      meaning: 'the queue; with an `exchange` the routing key',
+      meaning: 'the queue, or the routing key if `exchange` is set',
       form: { label: 'Queue', placeholder: 'orders' },
     }),
   ),
-  'queue.create': truth({ meaning: 'whether the run makes the queue if there is none' }),
-  'queue.durable': truth({ meaning: 'whether a queue that is made outlives a restart of the server' }),
-  'queue.auto_delete': truth({ meaning: 'whether a queue that is made goes with its last consumer' }),
-  'queue.exclusive': truth({ meaning: 'whether a queue that is made goes with the connection of this run' }),
+  'queue.create': truth({ meaning: 'create the queue if it does not exist' }),
+  'queue.durable': truth({ meaning: 'a created queue survives broker restarts' }),
+  'queue.auto_delete': truth({ meaning: 'a created queue is deleted when its last consumer disconnects' }),
+  'queue.exclusive': truth({ meaning: "a created queue is deleted when this run's connection closes" }),
   'message.body': text({ meaning: 'the message', form: { label: 'Message', lines: 2 } }),
   'message.base64Body': base64({ meaning: 'the message, if it is not text' }),
-  'message.base64': base64({ meaning: "the name of `message.base64Body` in Dkron's manual" }),
-  'message.content_type': text({ meaning: 'the type of the message', standard: '`text/plain`' }),
+  'message.base64': base64({ meaning: "alias of `message.base64Body`, as used in Dkron's manual" }),
+  'message.content_type': text({ meaning: "the message's content type", standard: '`text/plain`' }),
   'message.delivery_mode': count({ meaning: '2: a durable queue keeps the message on disk', standard: '`0`' }, 0, 2, 0),
   'message.messageId': text({
-    meaning: 'an id, by which receivers can leave out doubles',
-    standard: 'one that all attempts of a run have in common',
+    meaning: 'a message id that consumers can use for deduplication',
+    standard: 'the same for all attempts of a run',
   }),
   'message.mandatory': truth({
-    meaning: 'whether the run fails if the `exchange` has no queue for the message',
+    meaning: 'fail the run if the `exchange` cannot route the message to a queue',
     standard: '`false`',
   }),
   timeout: ANSWER_LIMIT,
@@ -54,7 +54,7 @@ export const RABBITMQ = executorKind({
     const bodies = (['message.body', 'message.base64Body', 'message.base64'] as const).filter(
       (name) => values[name] !== '',
     );
-    for (const name of bodies.slice(1)) reader.fault(name, `none beside ${bodies[0]}`, 'is a second message');
+    for (const name of bodies.slice(1)) reader.fault(name, `none if there is ${bodies[0]}`, 'is a second message');
     if (values['queue.create'] && values['queue.exclusive'])
       reader.warn('queue.exclusive: nobody receives the message, since the queue goes with the connection of the run');
   },

@@ -17,12 +17,12 @@ export function shellDoubts({ executor, executorConfig, env, background }: Job):
     if (variable === undefined) return [];
     const name = variableName.slice(0, SHOWN_MAX);
     return [
-      `env: ${name} holds the text ${variable.slice(0, SHOWN_MAX)}, which nothing replaces: set ${name} in the command`,
+      `env: ${name} holds the text ${variable.slice(0, SHOWN_MAX)}, which is not expanded: set ${name} in the command`,
     ];
   });
   if (typeof cwd === 'string' && /^\s*(?:~|\$)/.test(cwd))
     doubts.push(
-      `cwd '${cwd.trim().slice(0, SHOWN_MAX)}' is taken as it stands, since no shell reads it: write the whole path`,
+      `cwd '${cwd.trim().slice(0, SHOWN_MAX)}' is used literally, since no shell expands it: write the full path`,
     );
   const left = background === 'end' || background === 'wait' ? undefined : leftRunning(lineForShell(command, shell));
   if (left !== undefined) {

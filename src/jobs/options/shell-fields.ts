@@ -45,7 +45,7 @@ export function checkInputs(job: Job): readonly Fault[] {
       allowed: 'another name',
       message: 'is an input too',
     })),
-    ...lacking.map(says('has no default, which runs need that nobody starts by hand')),
+    ...lacking.map(says('has no default, which automatically triggered runs need')),
   ];
 }
 
@@ -53,9 +53,13 @@ export function checkShellFields({ executor, env, pipefail, processes, backgroun
   if (executor === 'shell') {
     return Object.entries(env ?? {}).flatMap(([name, value]) => {
       if (!VARIABLE_NAME.test(name))
-        return [{ field: `env.${name}`, value: name, allowed: VARIABLE_NAMES, message: 'is no name of a variable' }];
+        return [
+          { field: `env.${name}`, value: name, allowed: VARIABLE_NAMES, message: 'is not a valid variable name' },
+        ];
       const allowed = 'a text without NUL characters';
-      return value.includes('\0') ? [{ field: `env.${name}`, value, allowed, message: 'holds a NUL character' }] : [];
+      return value.includes('\0')
+        ? [{ field: `env.${name}`, value, allowed, message: 'contains a NUL character' }]
+        : [];
     });
   }
   const given = {

@@ -12,22 +12,22 @@ export const SHELL = executorKind({
       text({
         isCommandLine: true,
         meaning:
-          'the command line; if it begins with `#!`, a script for that program. `/bin/sh` steps in for a shell that the node lacks',
+          'the command line, or a script if it starts with `#!`. `/bin/sh` is used if the node does not have the requested shell',
         form: { label: 'Command', lines: 3, placeholder: '/opt/report.sh --since yesterday' },
       }),
     ),
-    shell: truth({ meaning: 'whether `/bin/sh -c` reads the command; else the node splits it into words' }),
-    env: texts({ meaning: 'variables, as an object or as `A=1,B=2`' }),
-    cwd: text({ meaning: 'the directory in which the command runs', standard: "the node's own" }),
+    shell: truth({ meaning: 'run the command with `/bin/sh -c`; otherwise the node splits it into words' }),
+    env: texts({ meaning: 'environment variables, as an object or as `A=1,B=2`' }),
+    cwd: text({ meaning: "the command's working directory", standard: "the node's own" }),
     timeout: duration({ meaning: 'how long an attempt may take' }),
     mem_limit: size({ meaning: 'how much memory all its processes may use together' }),
-    memory_limit: size({ meaning: "the name of `mem_limit` in Dkron's manual" }),
-    pipefail: truth({ meaning: "as the job's field `pipefail`" }),
-    processes: text({ meaning: "as the job's field `processes`", standard: '1024' }),
+    memory_limit: size({ meaning: "alias of `mem_limit`, as used in Dkron's manual" }),
+    pipefail: truth({ meaning: 'same as the job field `pipefail`' }),
+    processes: text({ meaning: 'same as the job field `processes`', standard: '1024' }),
     su: text({
       meaning:
         '`user` or `user:group` that the command runs as, with the groups, HOME, USER, LOGNAME and SHELL of that user; the node must run as root',
     }),
-    payload: base64({ meaning: 'what the command reads from its standard input' }),
+    payload: base64({ meaning: "the command's standard input" }),
   },
 });

@@ -73,7 +73,7 @@ function readCommand(reader: OptionReader, isPipefail: boolean): Command {
   const isForShell = reader.parsed('shell', parseTruth, TRUTH) ?? false;
   if (line.trim() === '') return NO_COMMAND;
   if (line.includes('\0')) {
-    reader.fault('command', 'a text without NUL characters', 'holds a NUL character');
+    reader.fault('command', 'a text without NUL characters', 'contains a NUL character');
     return NO_COMMAND;
   }
   const interpreter = readFirstLine(line);
@@ -147,9 +147,9 @@ function parseBase64(text: string): Uint8Array | undefined {
 /** MAX_ARG_STRLEN is 128 KiB including the trailing NUL. It applies to each argument and each `NAME=value` pair. */
 const ARGUMENT_BYTES_MAX = 128 * 1_024 - 1;
 const WINDOWS_LINES =
-  'command has Windows line ends (CR LF): a shell takes each CR for a part of the last word, so write LF alone';
+  'command has Windows line endings (CRLF): a shell treats each CR as part of the last word, so use LF';
 const PAIR_CHARACTERS_MAX = 40;
 const NO_COMMAND: Command = { words: [''], interpreter: null };
-const ENVIRONMENT = `NAME=value,NAME=value, or an object of texts; ${VARIABLE_NAMES}`;
+const ENVIRONMENT = `NAME=value,NAME=value, or an object of strings; ${VARIABLE_NAMES}`;
 const PROCESSES = 'a whole number above 0';
 const CLOSED = 'a line whose quotes are closed, or one for a shell, with "shell": "true"';
