@@ -1,6 +1,4 @@
-/**
- * Parses the contents of secret files (tokens, keys, passwords, PEM), and derives the API token from the cluster key.
- */
+/** Parses secret files (tokens, keys, passwords, PEM), and derives the API token from the cluster key. */
 import { createHmac } from 'node:crypto';
 import { decodeText } from '../base/text.ts';
 
@@ -21,10 +19,7 @@ export function readToken(bytes: Uint8Array): Reading<string> {
   return token.length < SECRET_BYTES_MIN ? tooShort(token.length) : { value: token };
 }
 
-/**
- * A key may be any bytes. An ASCII key is decoded first, so that it is the same on every node whichever encoding an
- * editor saved it in.
- */
+/** A key may be any bytes. An ASCII key is decoded first, so that the file's text encoding does not change it. */
 export function readKey(bytes: Uint8Array): Reading<Uint8Array> {
   const text = textOf(bytes) ?? '';
   const isAscii = /^[\t\n\r\x20-\x7e]+$/.test(text);
@@ -60,9 +55,7 @@ function tooShort(length: number): string {
   return `holds ${length} bytes, which can be guessed: make one with openssl rand -hex 32`;
 }
 
-/**
- * Returns undefined if the bytes are not text. The decoding error is dropped because it would reveal part of a secret.
- */
+/** Returns undefined if the bytes are not text. The decoding error would reveal part of a secret. */
 function textOf(bytes: Uint8Array): string | undefined {
   try {
     return decodeText(bytes, 'the file');

@@ -1,7 +1,4 @@
-/**
- * Dependency order for a backfill of several jobs. Backfill runs do not wait for parents, so the command must run
- * parents first.
- */
+/** Orders a backfill of several jobs so that parents run first, because backfill runs do not wait for them. */
 import type { MissedLine } from '../../api/rows/job-answers.ts';
 import { CodedError } from '../../base/errors.ts';
 import { isOfOneRequest, parseItems, parseReply } from '../../client/client.ts';

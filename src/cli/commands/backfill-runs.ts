@@ -61,8 +61,7 @@ export function leftText(name: string, left: number): string {
 
 async function runFor(session: Session, name: string, time: string) {
   const body = JSON.stringify({ scheduled_at: time });
-  // Wait in the same request: concurrent runs could evict this one (`keep_runs`) before a second request sees its
-  // result.
+  // Wait in this request: concurrent runs could evict the run (`keep_runs`) before a second one sees its result.
   const job = parseReply(await session.ask({ operation: 'run', name, body, query: { timeout: FIRST_WAIT } }));
   const { id, ...run } = job['run'] as RunAnswer;
   const state = run.executions === undefined ? await endOf(session, id) : run.state;

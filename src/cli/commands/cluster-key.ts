@@ -1,7 +1,4 @@
-/**
- * `carillon cluster key`, `token` and `publisher`: generate the cluster key and derive credentials from it. All work
- * offline.
- */
+/** `carillon cluster key`, `token` and `publisher`: create the cluster key and derive credentials, all offline. */
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Command } from 'commander';

@@ -84,10 +84,7 @@ function addChange(command: Command, question: (flags: ChangeFlags, name: string
   });
 }
 
-/**
- * Waits for a newly started server to be discovered, which takes a few seconds. Other problems are left for the change
- * request to report.
- */
+/** Waits until a newly started server has been discovered. Any other problem is reported by the change request. */
 async function untilStarted({ ask, note }: Session, name: string, { operation }: ClientCall): Promise<void> {
   const endMs = Date.now() + START_MS;
   for (let isNoted = false; Date.now() < endMs; isNoted = true) {

@@ -1,7 +1,4 @@
-/**
- * `carillon import`: converts jobs from other schedulers to files for `carillon apply`. Only `dkron-results` contacts
- * the cluster.
- */
+/** `carillon import`: converts jobs from other schedulers to files for `carillon apply`. */
 import { type Command, Option } from 'commander';
 import { counted } from '../../base/counted.ts';
 import { parseItems } from '../../client/client.ts';

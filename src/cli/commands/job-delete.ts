@@ -12,8 +12,7 @@ export function addDelete(job: Command): void {
   acts(remove, (session, _flags, ...names) =>
     forEach(session, names, async (name) => {
       const { ask, isJson, print, warn } = session;
-      // Look up running executions first: no list shows them afterwards. Skip the warning if that fails (say, too large
-      // for NATS).
+      // Look up running executions first, because no list shows them afterwards. On failure, skip the warning.
       const busy = isJson ? undefined : await ask({ operation: 'busy' }).catch(() => undefined);
       const nodes = busy === undefined ? [] : busyNodes(parseItems(busy), name);
       const reply = await ask({ operation: 'delete', name });

@@ -69,10 +69,7 @@ function changed(before: Document, given: Document): Document {
   return { ...document, ...fields, executor_config: { ...config, ...options } };
 }
 
-/**
- * Checks that flags alone describe a complete job. If the command is missing, the user either meant to change an
- * existing job or put the command in the schedule.
- */
+/** Checks that the flags describe a whole job. Users may expect a partial update, or paste a crontab line. */
 function whole(fields: Document): Document {
   if (fields['command'] !== undefined || fields['executor'] !== undefined) return fields;
   const name = fields['name'] ?? 'NAME';
@@ -127,10 +124,7 @@ interface Changed {
   readonly fields: Document;
 }
 
-/**
- * Applies removals such as `--tag zone-` to the document, keeping the map's other entries. Also returns the fields that
- * remain to be set.
- */
+/** Applies removals such as `--tag zone-` to the document, and returns it with the fields that remain to be set. */
 function withoutRemoved({ document, fields }: Changed): Changed {
   const left: Record<string, unknown> = { ...document };
   const toSet: Record<string, unknown> = { ...fields };

@@ -1,7 +1,4 @@
-/**
- * Finds the line number of a job or field in its file. This parses the file again, which is fine because only errors
- * need it.
- */
+/** Finds the line number of a job or field for error messages, by parsing its file again. */
 import type { Node } from 'yaml';
 
 /** A job's position in YAML or JSON text. */

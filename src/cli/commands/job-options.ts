@@ -53,10 +53,7 @@ function keyOf(option: string): string {
   return new Option(`--${option}`).attributeName();
 }
 
-/**
- * Converts the reference's Markdown for the terminal: drops code marks and link targets, and shows objects as
- * `name=value`.
- */
+/** Converts Markdown to help text: drops backticks and link targets, and shows objects as `name=value`. */
 function plainText(meaning: string): string {
   return meaning
     .replaceAll('`', '')
@@ -64,9 +61,7 @@ function plainText(meaning: string): string {
     .replace(/\{"(.+)": (.+)\}/, '$1=$2');
 }
 
-/**
- * Shell executor options that users try as flags. They are registered only so that the error can show the right syntax.
- */
+/** Shell executor options that users try as flags. Registered only so that the error can show the right syntax. */
 const EXECUTOR_OPTIONS = ['cwd', 'su'];
 
 /** Converts flags to job fields. */

@@ -58,10 +58,7 @@ async function whyText(session: Session, name: string, why: Why): Promise<string
 
 const RUNS_MAX = 1_000;
 
-/**
- * Finds the run that was active at a time. Users often pass a start or end time from another command rather than the
- * scheduled time.
- */
+/** Finds the run that was active at a time: users often pass a start or end time instead of the scheduled time. */
 async function runAt(session: Session, name: string, time: string): Promise<Run | undefined> {
   const reply = await session.ask({ operation: 'runs', name, query: { _end: String(RUNS_MAX) } });
   const runs = parseItems(reply) as readonly unknown[] as readonly Run[];

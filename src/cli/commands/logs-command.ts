@@ -70,8 +70,7 @@ async function showLogs(
 /** Streams a run's output and returns its exit code. Throws after `timeout`. */
 export async function watchRun(session: Session, id: string, timeout?: string): Promise<number> {
   const printer = new LogPrinter(true);
-  // Streaming can fail while the run continues, for example if it has too many targets. The final state is printed
-  // instead.
+  // Streaming can fail while the run continues (say, with too many targets); the final state is printed instead.
   const shown = showLogs(session, id, { follow: true }, printer).catch(() => undefined);
   const { run } = await endOfRun(session, id, timeout);
   await shown;

@@ -121,9 +121,7 @@ function offsetIn(zone: string, instantMs: number): number {
   return (sign === '-' ? -60_000 : 60_000) * (60 * Number(hours) + Number(minutes));
 }
 
-/**
- * Caches the last formatter, because creating one is slow. Returns undefined if this Node.js does not know the zone.
- */
+/** Caches the last formatter, because creating one is slow. Returns undefined for an unknown zone. */
 function clockOf(zone: string): Intl.DateTimeFormat | undefined {
   if (last?.zone === zone) return last.clock;
   let clock: Intl.DateTimeFormat | undefined;

@@ -116,10 +116,7 @@ export function stopOnInterrupt(session: Session, run: string | (() => Promise<s
     });
 }
 
-/**
- * Returns a session that retries requests once the server has responded at least once. Before that, the address may
- * simply be wrong.
- */
+/** Returns a session that retries requests, but only after a first response has shown the address to be right. */
 export function withPatience(session: Session): Session {
   return { ...session, ask: patient(session.ask, session.patience) };
 }

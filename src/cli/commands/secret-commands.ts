@@ -66,10 +66,7 @@ function listText(reply: ClientReply): string {
   return rows.length === 0 ? 'there are no secrets\n' : table(['NAME', 'SET', 'BY', 'KEY'], rows, '');
 }
 
-/**
- * Strips the newline that `echo` or an editor adds to a single line. Multi-line values such as PEM keys are kept
- * intact.
- */
+/** Strips the newline that `echo` or an editor adds to a single line. Multi-line values are kept intact. */
 function withoutLineEnd(text: string): string {
   return /^[^\n]*\n$/.test(text) ? text.replace(/\r?\n$/, '') : text;
 }

@@ -11,9 +11,7 @@ export interface YamlValue extends ParsedText {
   readonly doubts: readonly string[];
 }
 
-/**
- * Throws `invalid` with the line number, prefixed by `what`. Empty documents, as after a trailing `---`, are skipped.
- */
+/** Throws `invalid` with the line number, prefixed by `what`. Empty documents are skipped. */
 export async function parseYamlTexts(written: string, what: string): Promise<readonly YamlValue[]> {
   const [{ parseAllDocuments, visit, LineCounter }, { adviceFor, slipsIn }] = await Promise.all([
     import('yaml'),

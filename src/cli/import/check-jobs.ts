@@ -7,9 +7,7 @@ import { EXECUTORS } from '../../jobs/options/executor-kinds.ts';
 import type { Zones } from '../../jobs/zone.ts';
 import type { Imported, ImportedJob, JobFields, Note } from './import.ts';
 
-/**
- * Rejected jobs and warnings become notes. Warnings depend on the current time, so they are not written to the files.
- */
+/** Rejected jobs and warnings become notes. Warnings change over time, so they are not written to the files. */
 export function checkJobs(
   { jobs, notes, ...source }: Imported,
   at: { readonly zones: Zones; readonly nowMs: number },

@@ -9,10 +9,7 @@ export interface CommandParts {
   readonly input?: string;
 }
 
-/**
- * The first unescaped `%` separates the command from its stdin, where later ones become newlines. `\%` is a literal
- * percent sign in both.
- */
+/** The first unescaped `%` starts the command's stdin, and later ones become newlines. `\%` is a literal `%`. */
 export function splitCommand(text: string): CommandParts {
   const end = /^(?:[^\\%]|\\.|\\$)*/s.exec(text)?.[0].length ?? text.length;
   const command = text.slice(0, end).replaceAll('\\%', '%').trimEnd();
@@ -62,10 +59,7 @@ export function environmentOf(
   return { ...STANDARD, ...own, ...(home === undefined ? {} : { HOME: home }) };
 }
 
-/**
- * Finds a use of `$USER` or `$LOGNAME`. With an unknown user it would be empty, and `rm -r /srv/$LOGNAME` would delete
- * too much.
- */
+/** Finds `$USER` or `$LOGNAME`. Without a user they are empty, and `rm -r /srv/$LOGNAME` would delete too much. */
 export function userRead(command: string): string | undefined {
   return /\$(?:(?:LOGNAME|USER)\b|\{(?:LOGNAME|USER)\})/.exec(command)?.[0];
 }

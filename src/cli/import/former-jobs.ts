@@ -1,7 +1,4 @@
-/**
- * Matches a crontab import against the files of a previous one, so that each line keeps its job name and no other
- * crontab's job is overwritten.
- */
+/** Matches a crontab import against a previous one, to keep job names stable and protect other crontabs' jobs. */
 import type { Imported, ImportedJob } from './import.ts';
 import { Names } from './job-names.ts';
 

@@ -29,10 +29,7 @@ export const STANDS_BEFORE: ReadonlySet<string> = new Set(
   ].concat(['sh', 'bash', 'dash', 'zsh', 'python', 'python3', 'php', 'perl', 'ruby', 'node', 'java']),
 );
 
-/**
- * `/usr/bin/php /srv/app/artisan schedule:run >/dev/null` becomes `artisan-schedule-run`. Returns '' if no word is
- * suitable.
- */
+/** Turns `/usr/bin/php /srv/app/artisan schedule:run` into `artisan-schedule-run`. '' if no word is suitable. */
 export function nameOfCommand(command: string): string {
   const parts = command.split(/\n|&&|\|\|?|;/).map((part) =>
     part

@@ -82,10 +82,7 @@ function shortForm(template: Fields): Fields | undefined {
   };
 }
 
-/**
- * Whether the pull policy is the Kubernetes default: `Always` for an untagged or `latest` image, otherwise
- * `IfNotPresent`.
- */
+/** Whether the pull policy is the default: `Always` for an untagged or `latest` image, else `IfNotPresent`. */
 function pullsAsUsual({ image, imagePullPolicy: policy }: Fields): boolean {
   const usual = /:(?!latest$)[^/]+$/.test(String(image)) ? 'IfNotPresent' : 'Always';
   return policy === undefined || policy === usual;

@@ -1,7 +1,4 @@
-/**
- * Converts the scheduling and retry settings of Kubernetes CronJobs (`batch/v1` and `batch/v1beta1`).
- * `kubernetes-task.ts` converts the pod.
- */
+/** Converts the scheduling and retry settings of Kubernetes CronJobs. `kubernetes-task.ts` converts the pod. */
 import { documentOf, type Imported, type ImportedJob, type JobFields, type Note } from './import.ts';
 import { Names } from './job-names.ts';
 import { type TaskExecutor, taskBy } from './kubernetes-task.ts';

@@ -1,7 +1,4 @@
-/**
- * Start-up steps shared by `server` and `agent`: open the data directory, load the identity, connect to NATS, and form
- * or join the cluster.
- */
+/** Start-up shared by `server` and `agent`: opens the data directory, connects to NATS, and joins the cluster. */
 import { resolve } from 'node:path';
 import type { KnownServer } from '../../api/backend/backend.ts';
 import { CodedError } from '../../base/errors.ts';
@@ -116,8 +113,7 @@ export async function joinAsMember(joining: Joining): Promise<Member | null> {
       signal: stopping.signal,
       onWaiting,
       onMustStop: (error) => onStopProcess(error, 'presence'),
-      // Called only for incarnations that completed start-up, so that a rejected duplicate cannot fence off the running
-      // node.
+      // Only for incarnations past start-up, so that a rejected duplicate cannot fence off the running node.
       onPeerBoot: (nodeId, boot) => void boots.hear(nodeId, boot),
     });
     endMoving();
@@ -142,10 +138,7 @@ export async function joinAsMember(joining: Joining): Promise<Member | null> {
   }
 }
 
-/**
- * Periodically records the `nats-server` addresses of the cluster's servers, including those missing from this node's
- * settings.
- */
+/** Periodically records the `nats-server` addresses of all servers, including those missing from the settings. */
 function learnPeers(peers: NatsPeers, presence: Presence, clock: SystemClock): () => void {
   const look = (): void => {
     const fellows = presence.peerServers;

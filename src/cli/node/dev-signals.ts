@@ -6,10 +6,7 @@ import type { RunningNode } from '../../node/node.ts';
 
 /** Time allowed for shutdown beyond the drain timeout and the jobs' grace period. */
 const STOP_MS = 10_000;
-/**
- * Under npm, one Ctrl-C arrives twice: from the terminal and forwarded by npm. Signals this close together count as
- * one.
- */
+/** Signals this close together count as one: npm forwards the Ctrl-C that the terminal has already delivered. */
 const SAME_MS = 300;
 
 export class StopSignals {

@@ -69,9 +69,7 @@ export class HttpCertificate implements DoorCertificate {
     this.#log.info('HTTPS has a new certificate', { until: new Date(validTo).toISOString() });
   }
 
-  /**
-   * Logs an error once, and only when two polls in a row see it: a renewal writes the two files one after the other.
-   */
+  /** Logs an error once, and only if two polls in a row see it: a renewal writes the two files one at a time. */
   #tellFaults(faults: string): void {
     const isNew = faults !== this.#faults;
     this.#faults = faults;

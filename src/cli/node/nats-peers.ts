@@ -56,9 +56,7 @@ export function openPeers({ dataDir, natsPeers }: Pick<NodeSettings, 'dataDir' |
   return natsPeers.length === 0 ? null : new NatsPeers(dataDir, natsPeers);
 }
 
-/**
- * A server prefers its local `nats-server`, so that a broken link to another machine does not cost it the leadership.
- */
+/** A server prefers its local `nats-server`, so that a broken remote link does not cost it the leadership. */
 export function doorThrough(door: NatsDoor, peers: NatsPeers | null, ownPort?: number): NatsDoor {
   if (peers === null) return door;
   const own = ownPort === undefined ? [] : [`127.0.0.1:${ownPort}`];

@@ -106,9 +106,7 @@ function addressText({ host, port }: HttpAddress): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/**
- * Refreshes the backend's cached facts now and periodically. Await the returned stop function before closing the state.
- */
+/** Periodically refreshes the backend's cached facts. Await the returned stop function before closing the state. */
 export function keepFactsFresh(backend: ServerBackend, onStopProcess: StopProcess): () => Promise<void> {
   const clock = new SystemClock();
   let reading: Promise<void> | null = null;

@@ -22,10 +22,7 @@ export function peerDoor(peers: readonly string[], clusterKey: Uint8Array): Nats
   return { servers: peers, ...account('node', clusterKey) };
 }
 
-/**
- * Renders the configuration file. `apiToken` is the client password (null: no client login). `instanceId` is random per
- * process.
- */
+/** Renders the configuration file. `apiToken` is the client password, if any; `instanceId` is random per process. */
 export function natsConfig(
   settings: PeerSettings,
   { clusterKey, otherClusterKey }: Pick<Secrets, 'clusterKey' | 'otherClusterKey'>,

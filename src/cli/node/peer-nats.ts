@@ -23,9 +23,7 @@ import { findNatsServer, reloadNatsServer, startNatsServer } from './system-nats
 const RESTART_MS = 1_000;
 const LOOK_MS = 10_000;
 const FAULTS_PER_MINUTE = 6;
-/**
- * How long to wait for the previous start's `nats-server` to release the port; it can take seconds on a busy machine.
- */
+/** How long to wait for the previous `nats-server` to release the port, which can take seconds under load. */
 const PORT_MS = 15_000;
 const PORT_AGAIN_MS = 200;
 const FILE = 'nats.conf';

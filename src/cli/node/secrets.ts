@@ -98,10 +98,7 @@ export async function readCertificate(
   return files.blame(name, name === 'http-tls-key' ? httpTlsKey : httpTlsCert, message);
 }
 
-/**
- * OpenSSL checks that certificate and key match only if they are of the same type; otherwise the first handshake would
- * fail.
- */
+/** OpenSSL detects a mismatch only if certificate and key are of the same type; others would fail at the handshake. */
 function whyUnusable(pair: CertificatePair): readonly ['http-tls-cert' | 'http-tls-key', string] | undefined {
   let key: KeyObject;
   try {

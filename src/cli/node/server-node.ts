@@ -32,9 +32,7 @@ import { openWaitingDoor, type Waiting } from './waiting-door.ts';
 
 /** How long clients have to receive their responses after the drain. */
 const GRACE_MS = 1_000;
-/**
- * Timeout for the leadership transfer, longer than an election. After it, the other servers elect a leader themselves.
- */
+/** Timeout for the leadership transfer, longer than an election. After it, the others elect a leader themselves. */
 const TRANSFER_MS = 2_000;
 
 /** Starts `carillon server`. Returns null if a signal arrives before the node has joined a cluster. */

@@ -64,10 +64,7 @@ export interface ServingNode {
   readonly node: RunningNode;
   readonly backend: ServerBackend;
   readonly context: ApiContext;
-  /**
-   * Call once the API is up. Starts the background tasks (cached facts, metrics, traces, backups), warns about
-   * ineffective settings, and returns a stop function.
-   */
+  /** Once the API is up: starts background tasks and warns about ineffective settings. Returns a stop function. */
   keepFresh(log: Log): () => Promise<void>;
   /** Moves the consensus thread's connections to another NATS server. */
   tryOtherNats(): void;

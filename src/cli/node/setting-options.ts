@@ -33,9 +33,7 @@ export function addSettingOptions(command: Command, node: NodeCommand): Command 
   return command.option('--config <FILE>', 'settings file, JSON with the names above as keys (CARILLON_CONFIG)');
 }
 
-/**
- * Loads the settings and the files they refer to. Throws `settings` with all errors. HTTP is optional only for agents.
- */
+/** Loads the settings and the files they refer to. Throws `settings` with all errors. */
 export async function loadSettings<Read extends NodeSettings>(
   node: NodeCommand,
   options: NodeOptions,

@@ -16,10 +16,7 @@ import type { HttpAddress } from '../settings/table.ts';
 export interface WaitingDoor {
   /** Has the actual port if port 0 was requested. */
   readonly address: HttpAddress;
-  /**
-   * Sets what the node is waiting for. NATS requests are answered only if `isAlone`, that is, if no other server could
-   * serve them.
-   */
+  /** Sets what the node is waiting for. NATS requests are answered only if no other server could (`isAlone`). */
   readonly say: (reason: string, isAlone?: boolean) => void;
   /** Hands the address to the real server and returns its URL. */
   handOver(door: HttpDoor): Promise<string>;

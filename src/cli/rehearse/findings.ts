@@ -1,7 +1,4 @@
-/**
- * Collects a rehearsal's findings: scheduled times that did not run as planned, explained in the same words as `job
- * why`.
- */
+/** Collects a rehearsal's findings: scheduled times that did not run as planned, with the reasons of `job why`. */
 import type { ExecutionState } from '../../jobs/execution.ts';
 import type { FireReason } from '../../jobs/fire.ts';
 import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';

@@ -72,10 +72,7 @@ export interface Rehearsed {
   readonly untilMs: number;
 }
 
-/**
- * The virtual clock never jumps and no event is lost, so polling is needed only to reassign runs that wait for a failed
- * node.
- */
+/** The clock never jumps and no event is lost, so polling only has to reassign runs waiting for a failed node. */
 const PACE = { sweepMs: 24 * 3_600_000, lookMs: 10_000 };
 /** Above this, changed rows are flushed to storage, where they are kept as bytes. */
 const CHANGED_ROWS_MAX = 20_000;

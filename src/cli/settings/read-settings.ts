@@ -74,8 +74,7 @@ export function checkSettings(
 function standardHere(node: NodeCommand, { instead = [], joined }: SettingRow, wanted: string, given: Given): string {
   const isGiven = (name: string): boolean => (ownValue(name, given) ?? '') !== '';
   if (instead.some(isGiven)) return '';
-  // An empty value may come from an unset shell variable; falling back to the default would start with an empty
-  // directory.
+  // An empty value may be an unset shell variable; using the default would start with an empty directory.
   if (wanted === DATA_DIRECTORY && ownValue('data-dir', given) === '') return REQUIRED;
   return node === 'server' && joined !== undefined && isGiven('join') ? joined : wanted;
 }

@@ -17,10 +17,7 @@ export interface Row {
   readonly instead?: readonly string[];
   /** The default for a server started with `join`. */
   readonly joined?: string;
-  /**
-   * The default for each command that accepts the setting: a value as a user would write it, a marker such as
-   * `REQUIRED`, or '' for none.
-   */
+  /** The default for each command that accepts the setting: a value, a marker such as `REQUIRED`, or '' for none. */
   readonly standards: Readonly<Partial<Record<NodeCommand, string>>>;
   readonly allowed: string;
   /** Returns undefined for an invalid value. */
