@@ -1,8 +1,12 @@
 /** Builds the command tree and runs the command given on the command line. */
 import { Command } from 'commander';
 import { compileEarly } from '../base/system-compiler.ts';
-import { adviseOnMistakes } from './advice.ts';
-import { isClientCommand, registerClientCommand, registerClientCommands } from './commands/client-commands.ts';
+import {
+  adviseOnMistakes,
+  isClientCommand,
+  registerClientCommand,
+  registerClientCommands,
+} from './commands/client-commands.ts';
 import { exitOnMistake } from './exit-codes.ts';
 import { leaveProcessOne } from './node/process-one.ts';
 

@@ -2,8 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { CodedError } from '../../src/base/errors.ts';
-import type { Session } from '../../src/cli/commands/client-command.ts';
-import type { Document } from '../../src/cli/commands/job-file.ts';
+import type { Document, Session } from '../../src/cli/commands/client-command.ts';
 import { putJobs } from '../../src/cli/commands/job-put.ts';
 import type { ClientCall, ClientReply } from '../../src/client/client.ts';
 

@@ -2,8 +2,7 @@
 import type { PutOutcome } from '../../api/rows/job-answers.ts';
 import { CodedError } from '../../base/errors.ts';
 import { failureOf, isOfOneRequest, type Problem, parseItems } from '../../client/client.ts';
-import { type Session, textOf } from './client-command.ts';
-import type { Document } from './job-file.ts';
+import { type Document, type Session, textOf } from './client-command.ts';
 import { pauseOf, putPaused } from './job-pauses.ts';
 import type { JobPlan, PlannedPut } from './job-plan.ts';
 import { partsOf } from './job-put.ts';

@@ -7,9 +7,8 @@ import { counted } from '../../base/counted.ts';
 import { CodedError } from '../../base/errors.ts';
 import { parseReply } from '../../client/client.ts';
 import { lookUntilEnded } from '../../client/run-end.ts';
-import type { Session } from './client-command.ts';
+import type { Document, Session } from './client-command.ts';
 import type { RunAnswer } from './ended-run.ts';
-import type { Document } from './job-file.ts';
 import { type MissedFlags, type MissedWish, missedLines } from './missed-lines.ts';
 
 /** Most runs finish within the first request. */

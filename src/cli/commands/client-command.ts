@@ -25,6 +25,9 @@ import { withMeantJob } from './meant-name.ts';
 import { type Address, URL_DEFAULT, whereOf, withScheme } from './shown-address.ts';
 import { createVoice, type Voice } from './voice.ts';
 
+/** A JSON object in a request or response, such as a job. */
+export type Document = Readonly<Record<string, unknown>>;
+
 export interface ClientFlags extends Address {
   readonly json?: boolean;
 }

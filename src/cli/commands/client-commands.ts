@@ -1,5 +1,5 @@
+/** Registers the client commands, which talk to a running node or work on files. */
 import type { Command } from 'commander';
-import { adviseOnMistakes } from '../advice.ts';
 
 /** The top-level client commands, in help order. Each is loaded on demand. */
 const COMMANDS: Readonly<Record<string, (typed?: string) => Promise<Command>>> = {
@@ -39,7 +39,7 @@ export async function registerClientCommand(program: Command, word: string, next
 /** Registers all commands, for help and for unknown commands. */
 export async function registerClientCommands(program: Command): Promise<void> {
   for (const command of await Promise.all(Object.values(COMMANDS).map((load) => load()))) program.addCommand(command);
-  const { addGuesses } = await import('./guesses.ts');
+  const { addGuesses } = await import('./command-group.ts');
   addGuesses(program, MEANT);
   adviseOnMistakes(program);
 }
@@ -73,3 +73,16 @@ const MEANT: Readonly<Record<string, string>> = {
   nodes: NODES,
   start: 'carillon dev starts one node, carillon server one of a cluster',
 };
+
+export function adviseOnMistakes(command: Command, path = command.name()): void {
+  const commands = command
+    .createHelp()
+    .visibleCommands(command)
+    .filter((one) => one.name() !== 'help');
+  const form =
+    commands.length === 0
+      ? `write: ${path} ${command.usage()}`
+      : `there are: ${commands.map((one) => one.name()).join(', ')}`;
+  command.showHelpAfterError(`(${form}; ${path} --help says more)`);
+  for (const one of commands) adviseOnMistakes(one, `${path} ${one.name()}`);
+}

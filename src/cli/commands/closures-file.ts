@@ -4,9 +4,9 @@ import { describeForeign } from '../../base/foreign-text.ts';
 import { decodeText } from '../../base/text.ts';
 import { readCalendar } from '../../jobs/calendar.ts';
 import { createIntlZones } from '../../jobs/intl-zones.ts';
-import { takeLogin } from './address-login.ts';
 import { readText } from './client-command.ts';
 import { closuresOf, isICalendar, type WrittenOut } from './icalendar.ts';
+import { takeLogin } from './shown-address.ts';
 
 const ANSWER_MS_MAX = 60_000;
 const ANSWER_BYTES_MAX = 20_000_000;

@@ -1,7 +1,7 @@
 /** A command group such as `carillon job`, whose subcommands are loaded on demand. */
 import type { Command } from 'commander';
-import { clientGroup } from './client-command.ts';
-import { addGuesses } from './guesses.ts';
+import { CodedError } from '../../base/errors.ts';
+import { clientGroup, fail } from './client-command.ts';
 
 /** Loaders by subcommand name, in help order. Subcommands defined in one file share a loader. */
 export type Adders = Readonly<Record<string, () => Promise<(group: Command) => void>>>;
@@ -22,4 +22,15 @@ export async function commandGroup({ name, description, adders, meant }: Group, 
   for (const add of new Set(await Promise.all(wanted.map(([, load]) => load())))) add(group);
   if (!isKnown) addGuesses(group, meant);
   return group;
+}
+
+export function addGuesses(group: Command, meant: Readonly<Record<string, string>>): void {
+  for (const [word, advice] of Object.entries(meant)) {
+    group
+      .command(word, { hidden: true })
+      .helpOption(false)
+      .allowUnknownOption()
+      .allowExcessArguments()
+      .action(() => fail(new CodedError('invalid', `there is no command '${group.name()} ${word}': ${advice}`)));
+  }
 }

@@ -2,9 +2,8 @@
 import { existsSync } from 'node:fs';
 import { CodedError, messageOf } from '../../base/errors.ts';
 import { parseJsonText, parseJsonTexts } from '../../base/text.ts';
-import { takeLogin } from './address-login.ts';
 import { readText } from './client-command.ts';
-import { withScheme } from './shown-address.ts';
+import { takeLogin, withScheme } from './shown-address.ts';
 
 const ANSWER_MS_MAX = 60_000;
 

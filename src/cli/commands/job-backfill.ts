@@ -17,9 +17,8 @@ import {
   type Stretch,
   TIMES_MAX,
 } from './backfill-runs.ts';
-import { acts, type ClientFlags, type Session, textOf, wholeNumber } from './client-command.ts';
+import { acts, type ClientFlags, type Document, type Session, textOf, wholeNumber } from './client-command.ts';
 import { fillAll } from './job-backfill-all.ts';
-import type { Document } from './job-file.ts';
 import { addMissedOptions, type MissedFlags, missedLines, othersText } from './missed-lines.ts';
 import { shownTime } from './output.ts';
 import { withPatience } from './run-wait.ts';

@@ -1,8 +1,7 @@
 /** `carillon job delete`. */
 import type { Command } from 'commander';
 import { parseItems } from '../../client/client.ts';
-import { acts, forEach, textOf } from './client-command.ts';
-import type { Document } from './job-file.ts';
+import { acts, type Document, forEach, textOf } from './client-command.ts';
 
 export function addDelete(job: Command): void {
   const remove = job

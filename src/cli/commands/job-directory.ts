@@ -3,8 +3,8 @@ import { readdirSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { unknownFields, unknownFieldsError } from '../../api/unknown-fields.ts';
 import { CodedError, messageOf } from '../../base/errors.ts';
-import { readText } from './client-command.ts';
-import { type Document, readDocument } from './job-file.ts';
+import { type Document, readText } from './client-command.ts';
+import { readDocument } from './job-file.ts';
 import { type JobPlace, lineOf } from './job-lines.ts';
 import { parseJobTexts } from './job-texts.ts';
 

@@ -10,15 +10,12 @@ import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
 import { kindOf } from '../../jobs/options/executor-kinds.ts';
 import { parentsFirst } from '../../jobs/parents-first.ts';
 import { parseSchedule } from '../../jobs/schedule.ts';
-import { type ClientFlags, readText } from './client-command.ts';
+import { type ClientFlags, type Document, readText } from './client-command.ts';
 import { fieldsOf, type JobFlags, REMOVED } from './job-options.ts';
 import { parseJobTexts } from './job-texts.ts';
 import { createVoice } from './voice.ts';
 
 type PutFlags = JobFlags & Pick<ClientFlags, 'json'>;
-
-/** A job as a JSON object. */
-export type Document = Readonly<Record<string, unknown>>;
 
 /**
  * Returns the jobs to store, parents first. Unknown fields are rejected as likely typos. In a list they reject only

@@ -7,13 +7,13 @@ import {
   acts,
   type ClientFlags,
   collect,
+  type Document,
   given,
   noteMore,
   type Session,
   textOf,
   wholeNumber,
 } from './client-command.ts';
-import type { Document } from './job-file.ts';
 import { metadataQuery } from './name-values.ts';
 import { duration, table, when } from './output.ts';
 import { isPaused, shortPauseText } from './pause-text.ts';

@@ -4,8 +4,7 @@
  */
 import { CodedError } from '../../base/errors.ts';
 import { isOfOneRequest, parseItems } from '../../client/client.ts';
-import { given, type Session, textOf } from './client-command.ts';
-import type { Document } from './job-file.ts';
+import { type Document, given, type Session, textOf } from './client-command.ts';
 import { metadataQuery } from './name-values.ts';
 import { isPaused, pauseText } from './pause-text.ts';
 

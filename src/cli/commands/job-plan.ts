@@ -8,9 +8,8 @@ import { faultText, parseItems } from '../../client/client.ts';
 import { askList } from '../../client/pages.ts';
 import { parentsFirst, parentsIn } from '../../jobs/parents-first.ts';
 import { LABEL } from '../import/former-jobs.ts';
-import { type Session, textOf } from './client-command.ts';
+import { type Document, type Session, textOf } from './client-command.ts';
 import { type FoundJob, whereIs } from './job-directory.ts';
-import type { Document } from './job-file.ts';
 import { partsOf } from './job-put.ts';
 import { metadataQuery } from './name-values.ts';
 

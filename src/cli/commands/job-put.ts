@@ -4,8 +4,7 @@ import { unknownFieldsError } from '../../api/unknown-fields.ts';
 import { CodedError } from '../../base/errors.ts';
 import { failureOf, isOfOneRequest, type Problem, parseItems, parseReply } from '../../client/client.ts';
 import { afterText } from '../../jobs/parents-first.ts';
-import { type Session, textOf } from './client-command.ts';
-import type { Document } from './job-file.ts';
+import { type Document, type Session, textOf } from './client-command.ts';
 import { putPaused, withSharedPauses } from './job-pauses.ts';
 import {
   changedError,

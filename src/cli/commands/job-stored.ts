@@ -2,8 +2,7 @@
 import { CodedError } from '../../base/errors.ts';
 import { parseItems, parseReply } from '../../client/client.ts';
 import { askList } from '../../client/pages.ts';
-import { type Session, textOf } from './client-command.ts';
-import type { Document } from './job-file.ts';
+import { type Document, type Session, textOf } from './client-command.ts';
 
 /** Returns undefined if the job does not exist. */
 export async function storedJob({ ask }: Pick<Session, 'ask'>, document: Document): Promise<Document | undefined> {

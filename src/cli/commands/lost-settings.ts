@@ -1,7 +1,7 @@
 /** Detects settings that `job put` has dropped: it replaces the whole job, which users often do not expect. */
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
 import { retryPolicy, STANDARD_RETRY } from '../../jobs/retry.ts';
-import type { Document } from './job-file.ts';
+import type { Document } from './client-command.ts';
 
 export interface Replacing {
   readonly before: Document;

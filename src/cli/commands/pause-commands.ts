@@ -3,8 +3,7 @@ import type { Command } from 'commander';
 import { CodedError } from '../../base/errors.ts';
 import { parseItems, parseReply } from '../../client/client.ts';
 import { askList, askPages } from '../../client/pages.ts';
-import { asks, type ClientFlags, given, type Session, textOf } from './client-command.ts';
-import type { Document } from './job-file.ts';
+import { asks, type ClientFlags, type Document, given, type Session, textOf } from './client-command.ts';
 import { metadataQuery } from './name-values.ts';
 import { isPaused, pauseText } from './pause-text.ts';
 

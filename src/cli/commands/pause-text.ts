@@ -1,7 +1,6 @@
 /** Formats pauses. */
 import { parentsIn } from '../../jobs/parents-first.ts';
-import { textOf } from './client-command.ts';
-import type { Document } from './job-file.ts';
+import { type Document, textOf } from './client-command.ts';
 import { shownTime, when } from './output.ts';
 
 /** Describes a job's `paused` field or a shared pause. `zone` is the job's time zone. */

@@ -1,7 +1,6 @@
 /** Formats a plan as text or JSON. */
 import type { PlannedJob } from '../../api/rows/plan-answers.ts';
-import { textOf } from './client-command.ts';
-import type { Document } from './job-file.ts';
+import { type Document, textOf } from './client-command.ts';
 import type { JobPlan, PlannedPut } from './job-plan.ts';
 import { oneLine, shownTime } from './output.ts';
 

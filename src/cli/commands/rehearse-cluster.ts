@@ -11,8 +11,7 @@ import { parseRate } from '../../jobs/rate.ts';
 import { openZones } from '../../jobs/system-zones.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../scheduler/state/settings.ts';
 import type { Script, ScriptedJob } from '../rehearse/rehearsal.ts';
-import { type Session, textOf } from './client-command.ts';
-import type { Document } from './job-file.ts';
+import { type Document, type Session, textOf } from './client-command.ts';
 import type { JobPlan } from './job-plan.ts';
 
 export type Cluster = Pick<Script, 'zones' | 'settings' | 'limits' | 'calendars'> & {

@@ -13,8 +13,7 @@ import type { RecordRow } from '../../scheduler/state/records.ts';
 import { decodeRow } from '../../scheduler/state/row-bytes.ts';
 import { keys } from '../../scheduler/state/row-keys.ts';
 import type { JobRow, MetaRow, StateRow } from '../../scheduler/state/rows.ts';
-import { given, type Session } from './client-command.ts';
-import type { Document } from './job-file.ts';
+import { type Document, given, type Session } from './client-command.ts';
 import { putJobs } from './job-put.ts';
 
 /** Calendars, and the rows that `jobView` reads, except for fires, which are not restored. */

@@ -3,8 +3,7 @@ import type { Command } from 'commander';
 import { shorten } from '../../api/json-text.ts';
 import type { Taken } from '../../api/rows/answers.ts';
 import { parseReply } from '../../client/client.ts';
-import { asks, type ClientFlags, collect, textOf, wholeNumber } from './client-command.ts';
-import type { Document } from './job-file.ts';
+import { asks, type ClientFlags, collect, type Document, textOf, wholeNumber } from './client-command.ts';
 import { metadataQuery } from './name-values.ts';
 import { duration, pastTime, staleCaveat, table, when } from './output.ts';
 

@@ -6,13 +6,13 @@ import {
   acts,
   type ClientFlags,
   collect,
+  type Document,
   given,
   noteMore,
   type Session,
   textOf,
   wholeNumber,
 } from './client-command.ts';
-import type { Document } from './job-file.ts';
 import { meantText } from './meant-name.ts';
 import { metadataQuery } from './name-values.ts';
 import { duration, pastTime, table, when } from './output.ts';

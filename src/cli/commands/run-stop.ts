@@ -4,8 +4,7 @@ import { counted } from '../../base/counted.ts';
 import { CodedError } from '../../base/errors.ts';
 import { type ClientReply, parseItems, parseReply } from '../../client/client.ts';
 import { askList, askPages } from '../../client/pages.ts';
-import { acts, type ClientFlags, forEach, given, type Session, textOf } from './client-command.ts';
-import type { Document } from './job-file.ts';
+import { acts, type ClientFlags, type Document, forEach, given, type Session, textOf } from './client-command.ts';
 import { STOP_WAIT } from './run-wait.ts';
 
 /** Maximum number of concurrent stop requests. */

@@ -1,4 +1,5 @@
-/** The server address: its default, its normalization, and how it is repeated in suggested commands. */
+/** Server addresses: the default, normalization, credentials, and how suggested commands repeat them. */
+import { percentDecoded } from '../../base/percent-text.ts';
 import { withoutSecrets } from '../../client/shown-address.ts';
 
 export const URL_DEFAULT = 'http://127.0.0.1:8080';
@@ -25,4 +26,13 @@ export function whereOf({ url, cluster, natsCreds, tokenFile }: Address): string
 export function withScheme(url: string): string {
   const port = /^(?:[a-z0-9.-]+|\[[0-9a-f:]+\]):([0-9]{1,5})\/?$/i.exec(url)?.[1];
   return port === undefined ? url : `${port === '4222' ? 'nats' : 'http'}://${url}`;
+}
+
+/** Removes the credentials from a URL and returns them as a header, because `fetch` rejects URLs that contain them. */
+export function takeLogin(url: URL): Readonly<Record<string, string>> {
+  const { username, password } = url;
+  const login = Buffer.from(`${percentDecoded(username)}:${percentDecoded(password)}`).toString('base64');
+  url.username = '';
+  url.password = '';
+  return username === '' ? {} : { Authorization: `Basic ${login}` };
 }

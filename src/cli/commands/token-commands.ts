@@ -2,8 +2,7 @@
 import type { Command } from 'commander';
 import { type ClientReply, parseItems, parseReply } from '../../client/client.ts';
 import { ROLES } from '../../jobs/role.ts';
-import { acts, asks, type ClientFlags, clientGroup, collect, textOf } from './client-command.ts';
-import type { Document } from './job-file.ts';
+import { acts, asks, type ClientFlags, clientGroup, collect, type Document, textOf } from './client-command.ts';
 import { pairs } from './name-values.ts';
 import { table, when } from './output.ts';
 

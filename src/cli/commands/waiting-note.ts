@@ -3,8 +3,7 @@ import { parseItems, parseReply } from '../../client/client.ts';
 import type { Holder } from '../../executors/executor.ts';
 import { type Lacking, waitWords } from '../../jobs/lack-words.ts';
 import { holderWords } from '../../jobs/outcome-words.ts';
-import { type Session, textOf } from './client-command.ts';
-import type { Document } from './job-file.ts';
+import { type Document, type Session, textOf } from './client-command.ts';
 import { duration } from './output.ts';
 
 /** Explains why a run is pending, and suggests a command that shows more. */

@@ -13,9 +13,8 @@ import { ownHost } from './join-servers.ts';
 import { MainMetrics } from './main-metrics.ts';
 import { doorThrough, openPeers } from './nats-peers.ts';
 import { makeExecutors } from './node-executors.ts';
-import { advertisedAddress, mint } from './node-parts.ts';
+import { advertisedAddress, clusterSecrets, mint } from './node-parts.ts';
 import type { Loaded } from './renewal.ts';
-import { clusterSecrets } from './secret-keys.ts';
 
 const GRACE_MS = 1_000;
 const INSPECT_MS = 2_000;

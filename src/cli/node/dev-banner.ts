@@ -1,3 +1,4 @@
+/** What `carillon dev` shows once it is up: its banner and the sample job. */
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { CodedError } from '../../base/errors.ts';
@@ -5,7 +6,18 @@ import { pauseFor } from '../../base/system-clock.ts';
 import { findProgram } from '../../executors/hosts/system-environment.ts';
 import { URL_DEFAULT } from '../commands/shown-address.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
-import type { DevNode } from './dev-node.ts';
+
+export interface DevNode {
+  readonly url: string;
+  readonly natsUrl: string | null;
+  readonly directory: string;
+  readonly isTemporary: boolean;
+  readonly version: string;
+  /** Time from start-up to the API's first response. */
+  readonly startMs: number;
+  /** Resolves when the node has stopped after a signal. */
+  readonly ended: Promise<void>;
+}
 
 /** The start-up banner of `carillon dev`: addresses and commands to try. `command` is how to invoke this program. */
 export function describeStart(

@@ -1,3 +1,4 @@
+/** Starts `carillon dev`, a single-node cluster. */
 import { rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { ServerBackend } from '../../api/backend/server-backend.ts';
@@ -17,31 +18,25 @@ import type { NodeView } from '../../scheduler/state/views.ts';
 import type { Disk } from '../../store/disk.ts';
 import { openSystemDisk } from '../../store/system-disk.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
-import type { AskItself } from './dev-banner.ts';
+import type { AskItself, DevNode } from './dev-banner.ts';
 import { type DevNats, startDevNats, temporaryDirectory } from './dev-nats.ts';
 import { StopSignals } from './dev-signals.ts';
-import { advertisedAddress, nodeConfig, stopProcessWith, type TakenAddress, takeAddress } from './node-parts.ts';
+import {
+  advertisedAddress,
+  nodeConfig,
+  ownSecrets,
+  stopProcessWith,
+  type TakenAddress,
+  takeAddress,
+} from './node-parts.ts';
 import { type Loaded, Renewal } from './renewal.ts';
-import { ownSecrets } from './secret-keys.ts';
 import type { Secrets } from './secrets.ts';
 import { startServing } from './serving-node.ts';
-
-export interface DevNode {
-  readonly url: string;
-  readonly natsUrl: string | null;
-  readonly directory: string;
-  readonly isTemporary: boolean;
-  readonly version: string;
-  /** Time from start-up to the API's first response. */
-  readonly startMs: number;
-  /** Resolves when the node has stopped after a signal. */
-  readonly ended: Promise<void>;
-}
 
 /** How long clients have to receive their responses after the drain. */
 const GRACE_MS = 1_000;
 
-/** Starts `carillon dev`, a single-node cluster. `afterHttp` is called once the API is up, before waiting for NATS. */
+/** `afterHttp` is called once the API is up, before waiting for NATS. */
 export async function startDevNode(
   loaded: Loaded<ServerSettings>,
   version: string,

@@ -18,9 +18,8 @@ export function devCommand(version: string): Command {
     'start one node with everything in it; it needs no NATS, but starts a nats-server if one is installed',
     '$ carillon dev --data-dir ./data --tag my_role=web',
     async (loaded, load, options) => {
-      const [{ startDevNode }, { describeStart, putSampleJob }, { ownCommand }] = await Promise.all([
+      const [{ startDevNode }, { describeStart, ownCommand, putSampleJob }] = await Promise.all([
         import('./dev-node.ts'),
-        import('./dev-banner.ts'),
         import('./dev-banner.ts'),
       ]);
       const hasSample = options['sample'] === true;

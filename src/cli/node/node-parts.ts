@@ -3,15 +3,20 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { hostname } from 'node:os';
+import { join } from 'node:path';
 import type { ServerBackend } from '../../api/backend/server-backend.ts';
+import type { SecretKey } from '../../api/call.ts';
 import { CodedError, messageOf, stackOf } from '../../base/errors.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import { endWithCode } from '../../base/system-native-work.ts';
 import type { Log } from '../../base/telemetry.ts';
 import type { Timer } from '../../base/time.ts';
+import { SecretBox } from '../../cluster/secret-box.ts';
+import type { Disk } from '../../store/disk.ts';
 import { NODE_EXIT_CODES } from '../exit-codes.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
 import type { HttpAddress, NodeSettings } from '../settings/table.ts';
+import type { Secrets } from './secrets.ts';
 
 export type StopProcess = (error: unknown, actor: string) => void;
 
@@ -124,5 +129,28 @@ export function keepFactsFresh(backend: ServerBackend, onStopProcess: StopProces
   return async () => {
     timer.cancel();
     await reading;
+  };
+}
+
+/** Returns the key that encrypts job secrets, or undefined if the node has no cluster key. */
+export function clusterSecrets({ clusterKey, otherClusterKey }: Secrets): SecretKey | undefined {
+  if (clusterKey.length === 0) return undefined;
+  return {
+    box: new SecretBox([clusterKey, ...(otherClusterKey === undefined ? [] : [otherClusterKey])]),
+    warnings: [],
+  };
+}
+
+const SECRETS_KEY_FILE = 'secrets.key';
+
+/** `dev` has no cluster key, so it generates a key and stores it next to the encrypted data, with a warning. */
+export async function ownSecrets(disk: Disk): Promise<SecretKey> {
+  const found = await disk.readFile(SECRETS_KEY_FILE);
+  const key = found ?? randomBytes(32);
+  if (found === undefined) await disk.replaceFile(SECRETS_KEY_FILE, key);
+  const place = join(disk.label, SECRETS_KEY_FILE);
+  return {
+    box: new SecretBox([key]),
+    warnings: [`the key that encrypts it lies beside it, in ${place}: who can read this directory can read the secret`],
   };
 }

@@ -7,10 +7,14 @@ import type { NatsDoor } from '../../cluster/nats-door.ts';
 import type { Channel } from '../../cluster/transport.ts';
 import { account, publisherLogin } from '../nats-logins.ts';
 import type { NodeSettings } from '../settings/table.ts';
-import type { Secrets } from './secrets.ts';
 
 /** Offset of the route port from the client port, as 6222 is from 4222. */
 const ROUTE_PORTS = 2_000;
+
+export interface ClusterKeys {
+  readonly clusterKey: Uint8Array;
+  readonly otherClusterKey?: Uint8Array;
+}
 
 export type PeerSettings = Pick<
   NodeSettings,
@@ -25,7 +29,7 @@ export function peerDoor(peers: readonly string[], clusterKey: Uint8Array): Nats
 /** Renders the configuration file. `apiToken` is the client password, if any; `instanceId` is random per process. */
 export function natsConfig(
   settings: PeerSettings,
-  { clusterKey, otherClusterKey }: Pick<Secrets, 'clusterKey' | 'otherClusterKey'>,
+  { clusterKey, otherClusterKey }: ClusterKeys,
   apiToken: string | null,
   port: number,
   life: string,

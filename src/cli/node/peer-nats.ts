@@ -16,8 +16,7 @@ import { pauseFor, SystemClock } from '../../base/system-clock.ts';
 import type { Log } from '../../base/telemetry.ts';
 import type { NodeSettings } from '../settings/table.ts';
 import type { NatsPeers } from './nats-peers.ts';
-import { natsConfig, type PeerSettings, partsOf } from './peer-nats-config.ts';
-import type { Secrets } from './secrets.ts';
+import { type ClusterKeys, natsConfig, type PeerSettings, partsOf } from './peer-nats-config.ts';
 import { findNatsServer, reloadNatsServer, startNatsServer } from './system-nats-server.ts';
 
 const RESTART_MS = 1_000;
@@ -32,7 +31,7 @@ const LIFE = randomBytes(4).toString('hex');
 interface PeerNatsOptions {
   readonly peers: NatsPeers;
   readonly settings: PeerSettings & Pick<NodeSettings, 'dataDir' | 'join'>;
-  readonly secrets: Pick<Secrets, 'clusterKey' | 'otherClusterKey'>;
+  readonly secrets: ClusterKeys;
   /** Returns the current API token. Null disables the client login. */
   readonly apiToken: (() => string) | null;
   readonly log: Log;

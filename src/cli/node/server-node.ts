@@ -1,3 +1,4 @@
+/** Starts and gracefully stops `carillon server`. */
 import type { HealthView } from '../../api/backend/backend.ts';
 import type { ServerBackend } from '../../api/backend/server-backend.ts';
 import type { HttpDoor } from '../../api/doors/fastify-door.ts';
@@ -23,10 +24,9 @@ import type { StopSignals } from './dev-signals.ts';
 import { ownHost } from './join-servers.ts';
 import { LeadershipLog } from './leadership-log.ts';
 import { doorThrough, openPeers, ownPeerAddress } from './nats-peers.ts';
-import { advertisedAddress } from './node-parts.ts';
+import { advertisedAddress, clusterSecrets } from './node-parts.ts';
 import { startPeerNats } from './peer-nats.ts';
 import type { Loaded } from './renewal.ts';
-import { clusterSecrets } from './secret-keys.ts';
 import { startServing } from './serving-node.ts';
 import { openWaitingDoor, type Waiting } from './waiting-door.ts';
 
@@ -35,7 +35,7 @@ const GRACE_MS = 1_000;
 /** Timeout for the leadership transfer, longer than an election. After it, the others elect a leader themselves. */
 const TRANSFER_MS = 2_000;
 
-/** Starts `carillon server`. Returns null if a signal arrives before the node has joined a cluster. */
+/** Returns null if a signal arrives before the node has joined a cluster. */
 export async function startServerNode(
   loaded: Loaded<ServerSettings>,
   version: string,
