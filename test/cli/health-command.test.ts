@@ -18,7 +18,7 @@ test('a server whose cluster still forms is unhealthy, and says that it waits', 
     },
   );
   after(() => door.close());
-  door.say('the reason');
+  door.setReason('the reason');
 
   const { code, out } = await carillon(['health', '--url', `http://127.0.0.1:${door.address.port}`]);
 

@@ -39,11 +39,11 @@ test('a certificate is renewed once both of its files fit, and half a change is 
   const { certificate, lines, used, first } = await setup();
 
   await put('node', ['crt']);
-  await certificate.look();
+  await certificate.reload();
   const between = [certificate.pair.cert, ...lines];
   await put('node', ['key']);
-  await certificate.look();
-  await certificate.look();
+  await certificate.reload();
+  await certificate.reload();
 
   assert.deepEqual(between, [first]);
   assert.deepEqual(used, [certificate.pair.cert]);
@@ -55,7 +55,7 @@ test('a broken file leaves the old certificate in use, and is told once', async 
   const { certificate, lines, used, first } = await setup();
 
   await writeFile(settings.httpTlsCert, '-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE-----\n');
-  for (let looks = 0; looks < 4; looks += 1) await certificate.look();
+  for (let looks = 0; looks < 4; looks += 1) await certificate.reload();
 
   assert.deepEqual([certificate.pair.cert, used], [first, []]);
   assert.equal(lines.length, 1);

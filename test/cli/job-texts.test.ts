@@ -128,20 +128,20 @@ for (const [text, advice] of [
 }
 
 test('a comment without a blank brings a warning where the text may go on', async () => {
-  const doubts = async (text: string) => (await read(text))[0]?.doubts;
+  const warnings = async (text: string) => (await read(text))[0]?.warnings;
 
-  assert.deepEqual(await doubts('name: a\ndisplayname: Report #4\n'), [
+  assert.deepEqual(await warnings('name: a\ndisplayname: Report #4\n'), [
     "jobs.yaml: line 2: #4 begins a comment, which is no part of the value: write displayname: 'Report #4', or a blank behind the # of a comment",
   ]);
   // A channel, or a value that somebody has switched off: files with either are applied as before.
   assert.deepEqual(await valuesOf('name: a\ntimezone: #UTC\nnotify:\n  to: #ops\n'), [
     { name: 'a', timezone: null, notify: { to: null } },
   ]);
-  const [zone = '', channel = ''] = (await doubts('name: a\ntimezone: #UTC\nnotify:\n  to: #ops\n')) ?? [];
+  const [zone = '', channel = ''] = (await warnings('name: a\ntimezone: #UTC\nnotify:\n  to: #ops\n')) ?? [];
   assert.match(zone, /line 2: #UTC begins a comment.*write timezone: '#UTC'/);
   assert.match(channel, /line 4: #ops begins a comment.*write to: '#ops'/);
   const clear = 'schedule: 0 3 * * * #nightly\ncommand: date #now\nretries: 3 #was 5\nowner: ann # ops\ntags: # none\n';
-  assert.deepEqual(await doubts(clear), []);
+  assert.deepEqual(await warnings(clear), []);
 });
 
 test('aliases that stand for more and more are refused', async () => {

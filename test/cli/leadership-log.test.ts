@@ -12,16 +12,16 @@ function setup() {
     lines.push(`${level} ${message} ${JSON.stringify(fields)}`);
   const leadership = new LeadershipLog({ ...silentLog, info: line('info'), warn: line('warn') });
   const led = (name: string, term: number, nowMs: number) =>
-    leadership.hear({ leader: { node: `id-of-${name}`, name }, term, checks: [] }, nowMs);
+    leadership.observe({ leader: { node: `id-of-${name}`, name }, term, checks: [] }, nowMs);
   const leaderless = (nowMs: number) =>
-    leadership.hear({ leader: null, term: 2, checks: [{ name: 'leader', isOk: false, detail: DETAIL }] }, nowMs);
+    leadership.observe({ leader: null, term: 2, checks: [{ name: 'leader', isOk: false, detail: DETAIL }] }, nowMs);
   return { lines, leadership, led, leaderless };
 }
 
 test('who leads is told once, by name', () => {
   const { lines, leadership, led } = setup();
 
-  leadership.hear({ leader: { node: 'unnamed', name: 'unnamed' }, term: 2, checks: [] }, 0);
+  leadership.observe({ leader: { node: 'unnamed', name: 'unnamed' }, term: 2, checks: [] }, 0);
   led('s1', 2, 0);
   led('s1', 2, 250);
   led('s2', 3, 500);

@@ -12,12 +12,12 @@ test('a node that cannot store where NATS is works on, and stores it later', asy
   const fellow = { nodeId: 's2', here: { natsPeer: '10.0.0.2:4222' } } as unknown as Peer;
   await rm(directory, { recursive: true });
 
-  peers.hear([fellow], ['s2']);
+  peers.update([fellow], ['s2']);
 
   assert.deepEqual(peers.addresses, ['10.0.0.2:4222', '10.0.0.1:4222']);
 
   await mkdir(directory);
-  peers.hear([fellow], ['s2']);
+  peers.update([fellow], ['s2']);
 
   assert.deepEqual(new NatsPeers(directory, []).addresses, ['10.0.0.2:4222']);
   await rm(directory, { recursive: true });

@@ -32,7 +32,7 @@ export async function fillTimes(
   session: Session,
   name: string,
   times: readonly string[],
-  { parallel, tell }: { readonly parallel: number; tell(filled: Filled): void },
+  { parallel, onFinished }: { readonly parallel: number; onFinished(filled: Filled): void },
 ): Promise<Outcome> {
   const beganMs = Date.now();
   const counts = { succeeded: 0, failed: 0, left: times.length };
@@ -45,7 +45,7 @@ export async function fillTimes(
       const { job, ...filled } = await runFor(session, name, time);
       counts.left -= 1;
       counts[filled.state === 'succeeded' ? 'succeeded' : 'failed'] += 1;
-      tell({ time, ...filled });
+      onFinished({ time, ...filled });
       // A pause that predates the backfill is ignored; a later one stops it.
       isPaused ||= Date.parse(String((job['paused'] as Document | null | undefined)?.['since'])) > beganMs;
     }

@@ -54,7 +54,7 @@ export async function fillAll(session: Session, flags: Flags, parallel: number):
         return note(lackText(name, lacking));
       }
       const times = await recordedTimes(session, line, flags);
-      const outcome = await fillTimes(session, name, times, { parallel: 1, tell: () => {} });
+      const outcome = await fillTimes(session, name, times, { parallel: 1, onFinished: () => {} });
       const { succeeded, failed, left } = outcome;
       if (failed + left > 0) exitCode ||= JOB_FAILED;
       const text = [`${succeeded} succeeded`, ...(failed > 0 ? [`${failed} failed`] : [])].join(', ');

@@ -105,9 +105,9 @@ async function fill(session: Session, name: string | undefined, flags: BackfillF
     for (const time of times) session.print(lineOf(session, { scheduled_at: time }, shown(Date.parse(time))));
     return 0;
   }
-  const tell = ({ time, run, state }: Filled) =>
+  const onFinished = ({ time, run, state }: Filled) =>
     session.print(lineOf(session, { scheduled_at: time, run, state }, `${shown(Date.parse(time))}  ${state}  ${run}`));
-  const outcome = await fillTimes(session, name, times, { parallel: parallel ?? 1, tell });
+  const outcome = await fillTimes(session, name, times, { parallel: parallel ?? 1, onFinished });
   if (outcome.left > 0) session.note(leftText(name, outcome.left));
   return outcome.failed + outcome.left === 0 ? 0 : JOB_FAILED;
 }

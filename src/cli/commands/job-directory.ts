@@ -23,18 +23,18 @@ export interface Found {
   /** Files skipped because of their extension. */
   readonly ignored: readonly string[];
   /** Warnings about values that may not have been parsed as intended. */
-  readonly doubts: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 /** `paths` may contain directories, files, and `-` for stdin. */
 export async function findJobs(paths: readonly string[]): Promise<Found> {
   const faults: string[] = [];
   const ignored: string[] = [];
-  const doubts: string[] = [];
+  const warnings: string[] = [];
   const jobs = new Map<string, FoundJob>();
   let hasLists = false;
   for (const file of filesIn(paths, { ignored, faults })) {
-    const inFile = await jobsIn(file, { faults, doubts });
+    const inFile = await jobsIn(file, { faults, warnings });
     hasLists ||= inFile !== undefined;
     for (const found of inFile ?? []) {
       const name = String(found.document['name']);
@@ -43,7 +43,7 @@ export async function findJobs(paths: readonly string[]): Promise<Found> {
       else faults.push(`${await whereIs(found)}: job ${name} is there already, in ${await whereIs(other)}`);
     }
   }
-  return { jobs: [...jobs.values()], hasLists, faults, ignored, doubts };
+  return { jobs: [...jobs.values()], hasLists, faults, ignored, warnings };
 }
 
 /** Returns a location such as `jobs/db.yaml:12`. */
@@ -92,15 +92,15 @@ function filesIn(paths: readonly string[], { ignored, faults }: Aside<'ignored' 
 /** Returns undefined if the file is empty. */
 async function jobsIn(
   file: string,
-  { faults, doubts }: Aside<'faults' | 'doubts'>,
+  { faults, warnings }: Aside<'faults' | 'warnings'>,
 ): Promise<readonly FoundJob[] | undefined> {
   const jobs: FoundJob[] = [];
   try {
     const text = readText(file, 'job file');
     const parsed = text.trim() === '' ? [] : await parseJobTexts(text, { file, what: file });
     if (parsed.length === 0) return undefined;
-    for (const { value, place, doubts: own = [] } of parsed) {
-      doubts.push(...own);
+    for (const { value, place, warnings: own = [] } of parsed) {
+      warnings.push(...own);
       const items: readonly unknown[] = Array.isArray(value) ? value : [value];
       for (const [at, item] of items.entries()) {
         const own = { ...place, item: Array.isArray(value) ? at : undefined };

@@ -86,7 +86,7 @@ async function readValues(file: string, { name, schedule, json = false }: PutFla
   try {
     const parsed = await parseJobTexts(readText(file, 'job file'), { file, what: `job file ${file}` });
     if (parsed.length === 0) throw new CodedError('invalid', `job file ${file} holds no job`);
-    for (const doubt of parsed.flatMap(({ doubts = [] }) => doubts)) createVoice(json).warn(doubt);
+    for (const doubt of parsed.flatMap(({ warnings = [] }) => warnings)) createVoice(json).warn(doubt);
     return parsed.map(({ value }) => value);
   } catch (cause) {
     if (!(cause instanceof CodedError) || schedule === undefined) throw cause;

@@ -10,7 +10,7 @@ export interface JobText {
   readonly value: unknown;
   readonly place: Omit<JobPlace, 'item'>;
   /** Parser warnings. */
-  readonly doubts?: readonly string[];
+  readonly warnings?: readonly string[];
 }
 
 interface TextSource {
@@ -34,7 +34,7 @@ export async function parseJobTexts(text: string, { file, what }: TextSource): P
   return parsed.map((part) => ({
     value: withWrittenTexts(part),
     place: { text, linesBefore: 0, document: part.document },
-    doubts: part.doubts,
+    warnings: part.warnings,
   }));
 }
 

@@ -101,7 +101,7 @@ export async function planFiles(
   const labels = labelsOf(flags);
   const found = await findJobs(paths);
   noteIgnored(session, found);
-  for (const doubt of found.doubts) session.warn(doubt);
+  for (const doubt of found.warnings) session.warn(doubt);
   if (!found.hasLists && found.faults.length === 0)
     throw new CodedError('invalid', `no job in ${paths.join(', ')}: job files end in .yaml, .yml or .json`);
   const plan = await planJobs(session, found.jobs, labels);

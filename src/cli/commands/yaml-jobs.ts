@@ -8,7 +8,7 @@ export interface YamlValue extends ParsedText {
   /** Zero-based index of the YAML document. */
   readonly document: number;
   /** Warnings, with line numbers, about values that may have been cut short. */
-  readonly doubts: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 /** Throws `invalid` with the line number, prefixed by `what`. Empty documents are skipped. */
@@ -32,9 +32,9 @@ export async function parseYamlTexts(written: string, what: string): Promise<rea
     const [fault] = [...document.errors, ...document.warnings].sort((left, right) => left.pos[0] - right.pos[0]);
     if (fault !== undefined) return refuse(fault.pos[0], fault.message, fault);
     const slips = slipsIn(document, text).map((slip) => ({ ...slip, at: `line ${lines.linePos(slip.offset).line}` }));
-    const sure = slips.find(({ isSure }) => isSure);
+    const sure = slips.find(({ isDefinite }) => isDefinite);
     if (sure !== undefined) throw new CodedError('invalid', `${what}: ${sure.at}: ${sure.message}`);
-    const doubts = slips.map(({ at, message }) => `${what}: ${at}: ${message}`);
+    const warnings = slips.map(({ at, message }) => `${what}: ${at}: ${message}`);
     const aliases = new Map<string, number>();
     visit(document, {
       Alias: (_key, { source, range }) => void (aliases.has(source) || aliases.set(source, range?.[0] ?? 0)),
@@ -54,7 +54,7 @@ export async function parseYamlTexts(written: string, what: string): Promise<rea
     }
     if (value === null || value === undefined) return [];
     const json = writeJson(Array.isArray(value) ? value.map(jobOf) : jobOf(value));
-    return [{ value: JSON.parse(json), text: json, document: place, doubts }];
+    return [{ value: JSON.parse(json), text: json, document: place, warnings }];
   });
 }
 

@@ -7,7 +7,7 @@ export interface Slip {
   readonly offset: number;
   readonly message: string;
   /** True for a definite error, false if it may be intended. */
-  readonly isSure: boolean;
+  readonly isDefinite: boolean;
 }
 
 /** Finds values that a valid document silently truncates or misreads. */
@@ -21,7 +21,7 @@ export function slipsIn(document: Document.Parsed, text: string): readonly Slip[
         if (slip !== undefined) slips.push(slip);
       } else if (isCollection(value) && value.flow === true && TEXTS.has(name.toLowerCase()) && !path.some(isPair)) {
         const [offset = 0] = value.range ?? [];
-        slips.push({ offset, message: needsQuotes(name, restOfLine(text, offset)), isSure: true });
+        slips.push({ offset, message: needsQuotes(name, restOfLine(text, offset)), isDefinite: true });
       }
     },
   });
@@ -37,7 +37,7 @@ const COMMENTED: ReadonlySet<string> = new Set(['schedule', 'timezone', 'command
 
 function slipOf(name: string, { value, tag, comment, range }: Scalar, text: string): Slip | undefined {
   const [offset = 0, end = 0] = range ?? [];
-  if (tag === '!') return { offset, message: needsQuotes(name, `! ${restOfLine(text, offset)}`), isSure: true };
+  if (tag === '!') return { offset, message: needsQuotes(name, `! ${restOfLine(text, offset)}`), isDefinite: true };
   // A real comment usually has a space after the `#`.
   if (typeof comment !== 'string' || !/^\S/.test(comment) || !/^\s*#/.test(restOfLine(text, end))) return undefined;
   const isCut = name === 'command' && /["']/.test(String(value).replaceAll(/(["']).*?\1/gs, ''));
@@ -47,7 +47,7 @@ function slipOf(name: string, { value, tag, comment, range }: Scalar, text: stri
   const written = restOfLine(text, offset).trim();
   const sign = `#${comment.split(/\s/)[0]}`;
   const advice = `write ${name}: ${quoted(written)}, or a blank behind the # of a comment`;
-  return { offset, message: `${sign} begins a comment, which is no part of the value: ${advice}`, isSure: isCut };
+  return { offset, message: `${sign} begins a comment, which is no part of the value: ${advice}`, isDefinite: isCut };
 }
 
 /** Suggests a fix for a line that the parser rejected. */

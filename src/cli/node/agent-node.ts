@@ -34,7 +34,7 @@ export async function startAgentNode(
   // Load the HTTP server only if it is needed.
   const waiting =
     settings.http === null ? null : await (await import('./waiting-door.ts')).openWaitingDoor(settings.http, probing);
-  const onWaiting = (reason: string) => waiting?.say(reason);
+  const onWaiting = (reason: string) => waiting?.setReason(reason);
   const hooks = { onStopProcess, stopAsked: stop.asked, onWaiting };
   const peers = openPeers(settings);
   const door = doorThrough(secrets.nats, peers);
@@ -43,7 +43,7 @@ export async function startAgentNode(
     await waiting?.close();
     return null;
   }
-  waiting?.say('it has found its cluster, and opens its store');
+  waiting?.setReason('it has found its cluster, and opens its store');
   const { directory, disk, way, natsHealth } = member;
   const clock = new SystemClock();
   const host = waiting !== null && settings.join.length > 0 ? await ownHost(settings) : undefined;

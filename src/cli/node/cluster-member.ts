@@ -66,8 +66,8 @@ export async function joinAsMember(joining: Joining): Promise<Member | null> {
   const natsHealth = new NatsHealth();
   const surroundings = {
     ...{ clock, log, metrics },
-    onNatsProblem: (purpose: string, problem: string | null) => natsHealth.hearProblem(purpose, problem),
-    onRefused: (why: string) => natsHealth.hearRefused(why, clock.monotonic()),
+    onNatsProblem: (purpose: string, problem: string | null) => natsHealth.onProblem(purpose, problem),
+    onRefused: (why: string) => natsHealth.onRefused(why, clock.monotonic()),
   };
   const directory = resolve(settings.dataDir);
   const disk = await openSystemDisk(directory);
@@ -145,7 +145,7 @@ function learnPeers(peers: NatsPeers, presence: Presence, clock: SystemClock): (
     // Use the newest membership that any server reports.
     const [newest] = [...fellows].sort((left, right) => right.here.membershipIndex - left.here.membershipIndex);
     const { voters = null, learners = [] } = newest?.here ?? {};
-    peers.hear(fellows, [...(voters ?? []), ...learners]);
+    peers.update(fellows, [...(voters ?? []), ...learners]);
     timer = clock.after(LEARN_MS, look, LEARN_MS / 10);
   };
   let timer = clock.after(LEARN_MS, look);

@@ -46,14 +46,14 @@ export class HttpCertificate implements DoorCertificate {
     this.#clock.after(
       LOOK_MS,
       () => {
-        void this.look().then(() => this.watch(metrics));
+        void this.reload().then(() => this.watch(metrics));
       },
       LOOK_MS / 10,
     );
   }
 
   /** Reloads the certificate from its files. */
-  async look(): Promise<void> {
+  async reload(): Promise<void> {
     const files = new SecretFiles();
     const pair = await readCertificate(files, this.#settings);
     if (pair === undefined) {

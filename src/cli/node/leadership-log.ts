@@ -19,7 +19,7 @@ export class LeadershipLog {
   }
 
   /** `nowMs` is monotonic. */
-  hear({ leader, term, checks }: Pick<HealthView, 'leader' | 'term' | 'checks'>, nowMs: number): void {
+  observe({ leader, term, checks }: Pick<HealthView, 'leader' | 'term' | 'checks'>, nowMs: number): void {
     if (leader === null) return this.#miss(checks, nowMs);
     this.#gap = null;
     const leads = `${leader.node} ${term}`;

@@ -10,7 +10,7 @@ export class NatsHealth {
   #refused: { readonly why: string; readonly atMs: number } | null = null;
 
   /** A null `problem` means reconnected. */
-  hearProblem(purpose: string, problem: string | null): void {
+  onProblem(purpose: string, problem: string | null): void {
     if (problem === null) this.#problems.delete(purpose);
     else this.#problems.set(purpose, problem);
   }
@@ -21,7 +21,7 @@ export class NatsHealth {
   }
 
   /** `nowMs` is monotonic. */
-  hearRefused(why: string, nowMs: number): void {
+  onRefused(why: string, nowMs: number): void {
     this.#refused = { why, atMs: nowMs };
   }
 

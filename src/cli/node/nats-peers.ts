@@ -35,7 +35,7 @@ export class NatsPeers {
   }
 
   /** Records announced addresses, and forgets nodes that are not in `servers` (the current voters and learners). */
-  hear(fellows: readonly Peer[], servers: readonly string[]): void {
+  update(fellows: readonly Peer[], servers: readonly string[]): void {
     const known = { ...this.#heard };
     for (const { nodeId, here } of fellows) if (here.natsPeer !== undefined) known[nodeId] = here.natsPeer;
     const heard = Object.fromEntries(Object.entries(known).filter(([nodeId]) => servers.includes(nodeId)));

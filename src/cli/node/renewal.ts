@@ -93,7 +93,7 @@ export class Renewal {
     const { settings, secrets } = loaded;
     for (const warning of secrets.warnings) this.#log.warn(warning);
     if (this.#apiToken !== null && secrets.apiToken !== null) this.#apiToken = secrets.apiToken;
-    await this.certificate?.look();
+    await this.certificate?.reload();
     setLogLevel(settings.logLevel);
     this.#tellThread(settings.logLevel);
     this.#post = loaded.post;

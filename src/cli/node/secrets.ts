@@ -52,9 +52,9 @@ export async function checkSecrets(
   const otherKey = await files.read('other-cluster-key-file', settings.otherClusterKeyFile, readKey);
   const password = await files.read('nats-password-file', settings.natsPasswordFile, readPassword);
   const creds = await files.read('nats-creds', settings.natsCreds, readCredentials);
-  const caFile = await files.look('nats-tls-ca', settings.natsTlsCa, 'public');
-  const certFile = await files.look('nats-tls-cert', settings.natsTlsCert, 'public');
-  const keyFile = await files.look('nats-tls-key', settings.natsTlsKey, 'secret');
+  const caFile = await files.checkPem('nats-tls-ca', settings.natsTlsCa, 'public');
+  const certFile = await files.checkPem('nats-tls-cert', settings.natsTlsCert, 'public');
+  const keyFile = await files.checkPem('nats-tls-key', settings.natsTlsKey, 'secret');
 
   const certificate = await readCertificate(files, settings);
 
@@ -95,7 +95,7 @@ export async function readCertificate(
   const why = whyUnusable({ cert, key });
   if (why === undefined) return { cert, key };
   const [name, message] = why;
-  return files.blame(name, name === 'http-tls-key' ? httpTlsKey : httpTlsCert, message);
+  return files.reject(name, name === 'http-tls-key' ? httpTlsKey : httpTlsCert, message);
 }
 
 /** OpenSSL detects a mismatch only if certificate and key are of the same type; others would fail at the handshake. */
@@ -130,7 +130,7 @@ export class SecretFiles {
     if (path === undefined || path === '') return undefined;
     const file = await readBounded(path);
     const reading = typeof file === 'string' ? file : file.bytes.length === 0 ? 'is empty' : parse(file.bytes);
-    if (typeof reading === 'string') return this.blame(name, path, reading);
+    if (typeof reading === 'string') return this.reject(name, path, reading);
     // Secrets mounted by an orchestrator are visible only inside the container.
     const isMounted = path.startsWith('/run/secrets/');
     if (kind === 'secret' && typeof file === 'object' && file.isOpenToOthers && !isMounted) {
@@ -140,11 +140,11 @@ export class SecretFiles {
   }
 
   /** Validates a PEM file and returns its path. */
-  async look(name: SettingName, path: string | undefined, kind: 'secret' | 'public'): Promise<string | undefined> {
+  async checkPem(name: SettingName, path: string | undefined, kind: 'secret' | 'public'): Promise<string | undefined> {
     return (await this.read(name, path, readPem, kind)) === undefined ? undefined : path;
   }
 
-  blame(name: SettingName, path: string, message: string): undefined {
+  reject(name: SettingName, path: string, message: string): undefined {
     this.faults.push({ field: name, value: path, allowed: SETTINGS[name].allowed, message });
   }
 }

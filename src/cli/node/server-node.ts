@@ -54,7 +54,7 @@ export async function startServerNode(
   const startNats = ({ context, ...own }: Waiting) =>
     startWaitingNatsService({ door, cluster, version, ...own, context: { ...context, operations: API } });
   const waiting = await openWaitingDoor(settings.http, { nodeName, apiToken, certificate, log, metrics, startNats });
-  const onWaiting = waiting.say;
+  const onWaiting = waiting.setReason;
   const member = await joinAsMember({
     ...{
       settings,
@@ -75,7 +75,7 @@ export async function startServerNode(
     await waiting.close();
     return null;
   }
-  waiting.say('it has found its cluster, and opens its log and state');
+  waiting.setReason('it has found its cluster, and opens its log and state');
   const { directory, disk, way, natsHealth } = member;
   const clock = new SystemClock();
   const address = advertisedAddress(settings, waiting.address, host);
@@ -101,7 +101,7 @@ export async function startServerNode(
       connect: (self) =>
         openWorkWires(way, self, { clock, log, metrics }, { ...member, hearsAll: settings.threads === 1 }),
       checks: () => [natsHealth.check(clock.monotonic()), presenceCheck(member), memberCheck(isMember())],
-      onNatsProblem: (purpose, problem) => natsHealth.hearProblem(purpose, problem),
+      onNatsProblem: (purpose, problem) => natsHealth.onProblem(purpose, problem),
       waitingServers: () => waitingServers(member, clock.monotonic()),
       heardName: (id) => heardName(member, id),
       heardNodes: () => heardNodes(member, clock.monotonic()),
@@ -188,7 +188,7 @@ function keepLooking(parts: {
     const health = await backend.health();
     isReady = group.belongs(health.checks, clock.monotonic());
     service.setReady(isReady);
-    leadership.hear(health, clock.monotonic());
+    leadership.observe(health, clock.monotonic());
     if (lonely.shouldMove(health.leader !== null, clock.monotonic())) moveOn();
   };
   service.setReady(false);

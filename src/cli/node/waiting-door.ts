@@ -17,7 +17,7 @@ export interface WaitingDoor {
   /** Has the actual port if port 0 was requested. */
   readonly address: HttpAddress;
   /** Sets what the node is waiting for. NATS requests are answered only if no other server could (`isAlone`). */
-  readonly say: (reason: string, isAlone?: boolean) => void;
+  readonly setReason: (reason: string, isAlone?: boolean) => void;
   /** Hands the address to the real server and returns its URL. */
   handOver(door: HttpDoor): Promise<string>;
   close(): Promise<void>;
@@ -55,7 +55,7 @@ export async function openWaitingDoor(wanted: HttpAddress, options: WaitingDoorO
   let service: NatsService | undefined;
   return {
     address: { host: wanted.host, port: Number(new URL(url).port) },
-    say(heard, isAlone = false) {
+    setReason(heard, isAlone = false) {
       reason = heard;
       if (isAlone) service ??= startNats?.({ context, nodeName, reason: () => reason });
       service?.setReady(isAlone);

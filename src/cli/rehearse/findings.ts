@@ -51,7 +51,7 @@ export class Findings {
   }
 
   /** Call after the event's entry has been applied. */
-  hear(event: StateEvent): void {
+  onEvent(event: StateEvent): void {
     switch (event.type) {
       case 'fired':
         return this.#fired(event);

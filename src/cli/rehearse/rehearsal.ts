@@ -165,7 +165,7 @@ class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
       if (event.type === 'answered' && event.result.type === 'refused')
         throw new CodedError(event.result.code, event.result.message);
       if (event.type === 'apply-failed') throw new Error(event.stack);
-      this.#findings.hear(event);
+      this.#findings.onEvent(event);
     }
     this.#scheduler.send({ type: 'events', events });
     if (this.#isFlushing || this.#state.unflushed < CHANGED_ROWS_MAX) return;
