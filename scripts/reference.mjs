@@ -309,7 +309,9 @@ function commandTexts() {
   const texts = [];
   const walk = (command, path) => {
     if (command._hidden) return;
+    const alias = command.alias() === undefined ? '' : ` Alias: ${code(path.replace(/\S+$/, command.alias()))}.`;
     if (command.commands.length > 0) {
+      if (alias !== '') texts.push(`## ${path}\n\n${sentence(command.description())}${alias}`);
       for (const child of command.commands) walk(child, `${path} ${child.name()}`);
       if (command.registeredArguments.length === 0) return;
     }
@@ -321,7 +323,7 @@ function commandTexts() {
     const options = own.map(({ flags, description }) => [code(flags), description]);
     const title = [path, ...operands].join(' ').replace(/[<>[\]]/g, (mark) => `\\${mark}`);
     texts.push(
-      `## ${title}\n\n${sentence(command.description())}${options.length === 0 ? '' : `\n\n${table(['Option', 'Meaning'], options)}`}`,
+      `## ${title}\n\n${sentence(command.description())}${alias}${options.length === 0 ? '' : `\n\n${table(['Option', 'Meaning'], options)}`}`,
     );
   };
   const [first] = program.commands[0].commands;

@@ -157,7 +157,7 @@ function mistakeIn(program: Command, line: string): string | undefined {
   const words = shellWords(line.split(/\s(?:&&|\|\|?|#|>)\s/)[0] ?? '');
   let command = program;
   while (words.length > 0) {
-    const found = command.commands.find((child) => child.name() === words[0]);
+    const found = command.commands.find((child) => [child.name(), ...child.aliases()].includes(words[0] ?? ''));
     if (found === undefined) break;
     command = found;
     words.shift();

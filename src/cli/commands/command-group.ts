@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { CodedError } from '../../base/errors.ts';
 import { clientGroup, fail } from './client-command.ts';
 
-/** Loaders by subcommand name, in help order. Subcommands defined in one file share a loader. */
+/** Loaders by subcommand name, in help order. Aliases and subcommands defined in one file share a loader. */
 export type Adders = Readonly<Record<string, () => Promise<(group: Command) => void>>>;
 
 interface Group {

@@ -9,13 +9,15 @@ export function jobCommands(typed?: string): Promise<Command> {
   );
 }
 
+const put = async () => (await import('./job-put-command.ts')).addPut;
 const switches = async () => (await import('./job-switch.ts')).addSwitches;
 const pauses = async () => (await import('./pause-commands.ts')).addPauseCommands;
 const history = async () => (await import('./job-history.ts')).addHistoryCommands;
 const versions = async () => (await import('./job-versions.ts')).addVersions;
 
 const ADDERS: Adders = {
-  put: async () => (await import('./job-put-command.ts')).addPut,
+  put,
+  create: put,
   get: async () => (await import('./job-get.ts')).addGet,
   list: async () => (await import('./job-list.ts')).addListCommand,
   delete: async () => (await import('./job-delete.ts')).addDelete,
@@ -63,7 +65,6 @@ const MEANT: Readonly<Record<string, string>> = {
   revert: BACK,
   rollback: BACK,
   restore: BACK,
-  create: 'carillon job put creates a job',
   add: 'carillon job put creates a job',
   show: 'carillon job get NAME shows a job',
   rm: 'carillon job delete NAME deletes a job',

@@ -8,6 +8,7 @@ import { addJobOptions, type JobFlags } from './job-options.ts';
 export function addPut(job: Command): void {
   const put = job
     .command('put')
+    .alias('create')
     .description('create a job, or replace it as a whole')
     .argument('[file]', 'the job in JSON or YAML, or a list of jobs; - reads standard input');
   addJobOptions(put);

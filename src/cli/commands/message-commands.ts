@@ -10,7 +10,7 @@ interface TestFlags extends ClientFlags {
 }
 
 export function messageCommands(): Command {
-  const message = clientGroup('message', 'messages about jobs to people and programs');
+  const message = clientGroup('message', 'messages about jobs to people and programs').alias('notification');
   asks(
     message.command('list').description('list the messages that were not delivered, with the reasons'),
     () => ({ operation: 'message-list' }),

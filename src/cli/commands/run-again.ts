@@ -9,6 +9,7 @@ const LIMIT = '100';
 export function addRunAgain(run: Command): void {
   const again = run
     .command('again')
+    .alias('retry')
     .description('repeat runs that failed or were missed, each once only, with what they were given')
     .option(
       '--since <time>',

@@ -7,13 +7,18 @@ export function runCommands(typed?: string): Promise<Command> {
   return commandGroup({ name: 'run', description, adders: ADDERS, meant: MEANT }, typed);
 }
 
+const again = async () => (await import('./run-again.ts')).addRunAgain;
+const stop = async () => (await import('./run-stop.ts')).addRunStop;
+
 const ADDERS: Adders = {
   list: async () => (await import('./run-list.ts')).addRunList,
   show: async () => (await import('./run-show.ts')).addRunShow,
   failures: async () => (await import('./run-failures.ts')).addRunFailures,
   wait: async () => (await import('./run-wait.ts')).addRunWait,
-  again: async () => (await import('./run-again.ts')).addRunAgain,
-  stop: async () => (await import('./run-stop.ts')).addRunStop,
+  again,
+  retry: again,
+  stop,
+  cancel: stop,
   logs: async () => (await import('./logs-command.ts')).addRunLogs,
 };
 

@@ -18,6 +18,7 @@ interface StopFlags extends ClientFlags {
 export function addRunStop(run: Command): void {
   const stop = run
     .command('stop')
+    .alias('cancel')
     .description('end runs: what runs gets TERM, and KILL after the grace of its job; what waits never begins')
     .argument('[run...]', 'ids of the runs, as carillon run list shows them')
     .option('--key <key>', 'those with this key, in place of ids, also if they begin later')
