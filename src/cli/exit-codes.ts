@@ -75,34 +75,35 @@ interface ExitCode {
 export const NODE_EXITS = {
   settings: {
     code: 2,
-    meaning: 'a flag, a setting or the settings file is wrong',
-    remedy: 'correct what the message names',
+    meaning: 'a flag, a setting or the settings file is invalid',
+    remedy: 'fix the setting named in the error message',
   },
   'address-in-use': {
     code: 3,
-    meaning: 'another process listens on an address that the node needs',
-    remedy: 'stop the other process, or set `http-addr`, or another port in `join` on all nodes',
+    meaning: 'an address that the node needs is already in use',
+    remedy: 'stop the other process, change `http-addr`, or use another port in `join` on all nodes',
   },
   'foreign-directory': {
     code: 4,
-    meaning: 'the data directory belongs to another node or cluster, or the cluster has no place for this node',
-    remedy: 'stop the other node, or start this one with an empty directory and, if need be, another name',
+    meaning: 'the data directory belongs to another node or cluster, or the cluster does not accept this node',
+    remedy: 'stop the other node, or start this one with an empty directory and, if necessary, another name',
   },
   'newer-directory': {
     code: 5,
     meaning: 'this build is too old for the data directory or the cluster',
-    remedy: 'install the version that the message names',
+    remedy: 'install the version named in the error message',
   },
   'directory-unusable': {
     code: 6,
     meaning:
-      'the data directory cannot be used: another process holds it, its log is lost, or it cannot be read or written',
+      'the data directory is unusable: it is locked by another process, its log is missing, or it cannot be read or written',
     remedy: 'use the newest directory, or [replace the server](../operations.md#bringing-a-server-back)',
   },
   'storage-failed': {
     code: 7,
-    meaning: 'the disk failed or is full, or the state of this server is wrong and the next start gets it anew',
-    remedy: 'make room, [check the disk](../operations.md#a-wrong-state), restart',
+    meaning:
+      "the disk failed or is full, or this server's state has diverged and will be fetched again on the next start",
+    remedy: 'free disk space, [check the disk](../operations.md#a-wrong-state), restart',
   },
 } as const satisfies Readonly<Partial<Record<ErrorCode, ExitCode>>>;
 
@@ -112,23 +113,23 @@ export const OTHER_EXITS = {
     { code: 0, meaning: 'the node stopped after a signal' },
     {
       code: 1,
-      meaning: 'Carillon itself is at fault, or a second signal stopped the node at once',
-      remedy: 'restart; report the line with its `stack`',
+      meaning: 'an internal error, or a second signal forced an immediate stop',
+      remedy: 'restart, and report the log line with its `stack`',
     },
   ],
   client: [
-    { code: 0, meaning: 'done' },
+    { code: 0, meaning: 'success' },
     {
       code: 1,
       meaning:
-        'a run failed without a code of its own; `carillon plan`: the files would change jobs; `carillon health`: the node cannot work; `carillon message test`: a receiver was not reached, or there is none',
+        'a run failed without an exit code; `carillon plan`: the files would change jobs; `carillon health`: the node is unhealthy; `carillon message test`: a receiver was not reached, or none is configured',
     },
-    { code: JOB_TIMED_OUT, meaning: 'the time limit of the job ended the run' },
+    { code: JOB_TIMED_OUT, meaning: "the run exceeded the job's timeout" },
     {
       code: CLIENT_FAILED,
-      meaning: 'Carillon could not do what was asked: bad arguments, no connection, or a refusal',
+      meaning: 'the command failed: invalid arguments, no connection, or a rejected request',
     },
-    { code: JOB_CANCELLED, meaning: 'somebody stopped the run, or Ctrl-C ended the command and the run goes on' },
+    { code: JOB_CANCELLED, meaning: 'the run was cancelled, or Ctrl-C interrupted the command and the run continues' },
   ],
 } as const satisfies Readonly<Record<string, readonly ExitCode[]>>;
 

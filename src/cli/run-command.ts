@@ -20,12 +20,12 @@ export async function runCommand(version: string): Promise<void> {
     compileEarly();
   }
   const program = new Command('carillon')
-    .description('A distributed job scheduler: every nominal time has exactly one recorded outcome.')
+    .description('A highly available job scheduler and queue.')
     .version(version)
     .exitOverride(exitOnMistake)
     .addHelpText(
       'after',
-      '\nStart here:\n  $ carillon dev                 one node, everything in it\n  $ carillon server --help       a server of a cluster\n  $ carillon job put --help      declare a job\n\nClient commands end with 125 if Carillon could not do what you asked, and say why.',
+      '\nStart here:\n  $ carillon dev                 start a single node for development\n  $ carillon server --help       start a cluster server\n  $ carillon job put --help      create a job\n\nClient commands print an error and exit with status 125 if the request fails.',
     );
   // To start quickly, load only the requested command. Help needs all of them.
   if (isClientCommand(word)) await registerClientCommand(program, word, next);

@@ -296,7 +296,7 @@ test('the help of put is plain text in lines of a terminal', async () => {
   assert.doesNotMatch(options, /\]\(|`/);
   assert.match(
     options.replace(/\s+/g, ' '),
-    /how many units of each concurrency limit a run holds .*, such as db-prod=1\. .* \(repeatable; <name>- takes one away\)/,
+    /how many units of each concurrency limit a run holds .*, such as db-prod=1\. .* \(repeatable; <name>- removes an entry\)/,
   );
   assert.deepEqual(
     options.split('\n').filter((line) => line.length > 80),

@@ -26,15 +26,15 @@ type Query = Readonly<Record<string, string>>;
 
 export function auditCommand(): Command {
   const audit = new Command('audit')
-    .description('list who did what, the newest first: changes, runs by hand, and calls that were refused')
-    .option('--since <time>', 'so far back: 7d, 24h, 18:00 (in the zone of the cluster), or RFC 3339')
-    .option('--until <time>', 'the same; default: now')
-    .option('--job <name>', 'only about this job')
-    .option('--by <text>', 'only by these: a part of the name, the token or the address')
-    .option('--operation <names>', 'only these operations, such as put,delete')
-    .option('--refused', 'only what was refused')
-    .option('--limit <n>', `at most so many (default: ${LIMIT})`)
-    .option('--follow', 'show the oldest first, and go on with what is new')
+    .description('show the audit log, newest first: changes, manual runs and denied requests')
+    .option('--since <time>', 'start of the period: 7d, 24h, 18:00 (cluster time zone) or RFC 3339')
+    .option('--until <time>', 'end of the period, in the same formats (default: now)')
+    .option('--job <name>', 'filter by job')
+    .option('--by <text>', 'filter by caller: part of a name, token name or address')
+    .option('--operation <names>', 'filter by operation, such as put,delete')
+    .option('--refused', 'show only denied requests')
+    .option('--limit <n>', `maximum number of entries (default: ${LIMIT})`)
+    .option('--follow', 'show the oldest first, then keep printing new entries')
     .addHelpText(
       'after',
       '\nExamples:\n  carillon audit --job backup --since 7d\n  carillon audit --by ann --json > ann.jsonl\n  carillon audit --follow',

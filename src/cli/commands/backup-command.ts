@@ -24,14 +24,17 @@ interface BackupFlags extends ClientFlags {
 
 export function backupCommand(): Command {
   const backup = new Command('backup')
-    .description('copy a running cluster into a file: jobs, history, limits, pauses, tokens, secrets and settings')
-    .argument('<file>', 'name of the file, a directory for a name with cluster and time, or - for standard output')
-    .option('--jobs-only', 'only what another cluster can take: jobs, calendars, settings, limits and pauses')
+    .description('back up a running cluster to a file: jobs, history, limits, pauses, tokens, secrets and settings')
+    .argument(
+      '<file>',
+      'output file, a directory (the file is named after the cluster and time), or - for standard output',
+    )
+    .option('--jobs-only', 'include only jobs, calendars, settings, limits and pauses')
     .option(
       '--outputs',
-      'add the whole outputs, to read them from the file: a restore brings back the last 4 KiB of each alone',
+      'include full job output, for reading from the file; a restore keeps only the last 4 KiB of each',
     )
-    .option('--force', 'replace a file that exists')
+    .option('--force', 'overwrite an existing file')
     .exitOverride(exitOnMistake)
     .addHelpText(
       'after',
@@ -127,9 +130,9 @@ function nameOf({ header }: ClientFile): string {
 /** Works offline, without a server. */
 function showCommand(): Command {
   const show = new Command('show')
-    .description('check a backup, and say what it holds')
-    .argument('<file>', 'a file of carillon backup, s3://BUCKET/KEY, or - for standard input')
-    .option('--jobs', 'list its jobs too');
+    .description('verify a backup and summarize its contents')
+    .argument('<file>', 'backup file, s3://BUCKET/KEY, or - for standard input')
+    .option('--jobs', 'also list its jobs');
   return reads(show, async (file, flags: { readonly jobs?: boolean }) => {
     const contents = new BackupContents({ listsJobs: flags.jobs === true });
     for await (const items of readBackupFile(file)) contents.add(items);
@@ -139,8 +142,8 @@ function showCommand(): Command {
 
 function listCommand(): Command {
   const list = new Command('list')
-    .description('list the backups that servers keep in a place, the newest first')
-    .argument('<place>', 'as in --backup-dir of the servers: a directory, or s3://BUCKET/PREFIX');
+    .description('list scheduled backups, newest first')
+    .argument('<place>', "the servers' --backup-dir: a directory or s3://BUCKET/PREFIX");
   return reads(list, async (place) => {
     if (!isS3(place) && !existsSync(place)) throw new CodedError('invalid', `${place}: there is no such directory`);
     const store = openStore(place);
@@ -159,7 +162,7 @@ function reads<Flags extends object>(
   command: Command,
   read: (from: string, flags: Flags) => Promise<{ readonly json: object; readonly text: string }>,
 ): Command {
-  command.option('--json', 'print it as JSON').exitOverride(exitOnMistake);
+  command.option('--json', 'print the result as JSON').exitOverride(exitOnMistake);
   return command.action(async (from: string) => {
     const flags = command.optsWithGlobals<Flags & { readonly json?: boolean }>();
     try {

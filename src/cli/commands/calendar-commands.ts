@@ -7,22 +7,20 @@ import { readClosures } from './closures-file.ts';
 import { table } from './output.ts';
 
 export function calendarCommands(): Command {
-  const calendar = clientGroup('calendar', 'days and hours on which jobs that name a calendar do not run');
+  const calendar = clientGroup('calendar', 'manage calendars: days and hours on which jobs do not run');
   acts(
     calendar
       .command('put')
-      .description(
-        'make a calendar, or replace it, by the events of an iCalendar file, or by lines with closed days and hours',
-      )
-      .argument('<name>', 'such as holidays')
+      .description('create or replace a calendar from an iCalendar file or a list of closed days and hours')
+      .argument('<name>', 'calendar name, such as holidays')
       .argument(
         '[file]',
-        'its path or URL; - reads standard input. Lines are such as 2026-12-25, 12-25, sat-sun or mon-fri 18:00-24:00',
+        'path, URL, or - for standard input; a list has lines such as 2026-12-25, 12-25, sat-sun or mon-fri 18:00-24:00',
         '-',
       )
       .addHelpText(
         'after',
-        "\nWhole-day events are closed days, others closed hours. Repeating events are written out for five years. If an address does not answer,\nthe calendar stays as it is.\n\nExample:\n  printf 'sat-sun\\n12-25\\n' | carillon calendar put holidays",
+        "\nAll-day events become closed days, other events closed hours. Recurring events are expanded for five years.\nIf the URL cannot be fetched, the calendar is left unchanged.\n\nExample:\n  printf 'sat-sun\\n12-25\\n' | carillon calendar put holidays",
       ),
     async ({ ask, isJson, print }, _flags, name = '', file = '-') => {
       const { closed, until } = await readClosures(file);
@@ -32,14 +30,17 @@ export function calendarCommands(): Command {
       return 0;
     },
   );
-  asks(calendar.command('list').description('list the calendars'), () => ({ operation: 'calendars' }), listText);
+  asks(calendar.command('list').description('list calendars'), () => ({ operation: 'calendars' }), listText);
   asks(
-    calendar.command('show').description('show the closed days and hours of a calendar').argument('<name>', 'its name'),
+    calendar
+      .command('show')
+      .description('show the closed days and hours of a calendar')
+      .argument('<name>', 'calendar name'),
     (_flags, name) => ({ operation: 'calendar', name }),
     (reply) => (parseReply(reply)['closed'] as string[]).map((line) => `${line}\n`).join(''),
   );
   asks(
-    calendar.command('delete').description('delete calendars that no job names').argument('<name...>', 'their names'),
+    calendar.command('delete').description('delete calendars that no job uses').argument('<name...>', 'calendar names'),
     (_flags, name) => ({ operation: 'calendar-delete', name }),
     (_reply, _session, name) => `${name} is deleted\n`,
   );

@@ -43,11 +43,11 @@ export function withClientFlags(command: Command): Command {
     .option('--url <url>', `http:// or nats:// address of a server (CARILLON_URL; default ${URL_DEFAULT})`)
     .option(
       '--cluster <name>',
-      'name of the cluster, for nats:// (CARILLON_CLUSTER; default: to read or run jobs, the only one there; to change it, dev)',
+      'cluster name, for nats:// (CARILLON_CLUSTER; default: the only cluster found when reading or running jobs, dev for changes)',
     )
-    .option('--nats-creds <file>', 'credentials file, for nats:// (CARILLON_NATS_CREDS)')
-    .option('--token-file <file>', 'file that holds the token of the API (or CARILLON_TOKEN, the token itself)')
-    .option('--json', 'print the answer of the server as it came, and what fails as {"code", "message"} on stderr');
+    .option('--nats-creds <file>', 'NATS credentials file, for nats:// (CARILLON_NATS_CREDS)')
+    .option('--token-file <file>', 'file containing the API token (or set CARILLON_TOKEN to the token)')
+    .option('--json', 'print the raw JSON response; errors go to stderr as {"code", "message"}');
 }
 
 /** A command's connection and output. Notes go to stderr, so that scripts can parse stdout. */

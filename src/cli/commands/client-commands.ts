@@ -45,11 +45,11 @@ export async function registerClientCommands(program: Command): Promise<void> {
 }
 
 const LOGS =
-  'carillon job logs NAME shows what the newest run of a job has printed, and carillon run logs ID what one run has';
-const LISTS = 'carillon job list lists jobs, and carillon run list runs';
+  "carillon job logs NAME shows the output of a job's latest run, and carillon run logs ID that of a specific run";
+const LISTS = 'carillon job list lists jobs, and carillon run list lists runs';
 const NODES = 'carillon cluster members lists the nodes';
 
-const WHO = 'carillon audit lists who did what, and carillon job executions NAME how a job went';
+const WHO = "carillon audit shows the audit log, and carillon job executions NAME a job's run history";
 
 /** Suggestions for commands that users often try but that do not exist. */
 const MEANT: Readonly<Record<string, string>> = {
@@ -57,21 +57,21 @@ const MEANT: Readonly<Record<string, string>> = {
   log: LOGS,
   list: LISTS,
   ls: LISTS,
-  ps: 'carillon run list --active lists what runs',
+  ps: 'carillon run list --active lists active runs',
   jobs: 'carillon job list lists jobs',
   runs: 'carillon run list lists runs',
-  failures: 'carillon run failures lists what went wrong',
-  why: 'carillon job why NAME explains what became of a time',
+  failures: 'carillon run failures lists recent failures',
+  why: 'carillon job why NAME explains the outcome of a scheduled run',
   put: 'carillon job put creates or replaces a job',
   get: 'carillon job get NAME shows a job',
-  stop: 'carillon job stop NAME ends the runs of a job; Ctrl-C stops a node',
-  pause: 'carillon job pause NAME holds a job back',
+  stop: 'carillon job stop NAME cancels the runs of a job; Ctrl-C stops a node',
+  pause: 'carillon job pause NAME pauses a job',
   history: WHO,
   who: WHO,
-  status: 'carillon cluster status shows the servers, and carillon health whether one is well',
+  status: 'carillon cluster status shows the servers, and carillon health checks one node',
   members: NODES,
   nodes: NODES,
-  start: 'carillon dev starts one node, carillon server one of a cluster',
+  start: 'carillon dev starts a single node, and carillon server starts a cluster server',
 };
 
 export function adviseOnMistakes(command: Command, path = command.name()): void {

@@ -8,7 +8,7 @@ import { addServerCommands } from './cluster-servers.ts';
 import { table } from './output.ts';
 
 export function clusterCommands(): Command {
-  const cluster = clientGroup('cluster', 'look at the nodes of the cluster, change its servers');
+  const cluster = clientGroup('cluster', 'inspect the cluster and manage its servers and settings');
 
   asks(
     cluster.command('members').description('list all nodes'),
@@ -33,7 +33,7 @@ export function clusterCommands(): Command {
   );
 
   asks(
-    cluster.command('leader').description('say which server leads'),
+    cluster.command('leader').description('show the current leader'),
     () => ({ operation: 'leader' }),
     (reply) => {
       const leader = parseReply(reply);
@@ -75,16 +75,16 @@ function tagsText(tags: unknown): string {
 
 /** `carillon limit`: concurrency and rate limits shared between jobs. */
 export function limitCommands(): Command {
-  const limit = clientGroup('limit', 'what jobs share: how much there is of it, and how much is taken');
+  const limit = clientGroup('limit', 'manage concurrency and rate limits shared between jobs');
   asks(
     limit
       .command('set')
-      .description('make a limit, or change what you name of it; jobs name it by --limit')
-      .argument('<name>', 'such as db-prod')
-      .argument('[units]', 'how much running jobs may take together; 0 holds all of them back')
+      .description('create or update a limit; jobs refer to it with --limit')
+      .argument('<name>', 'limit name, such as db-prod')
+      .argument('[units]', 'total units that running jobs may hold at once; 0 blocks them all')
       .option(
         '--rate <count/time>',
-        'how much their attempts may take anew in a time: 100/minute, 5/second, 10/30s; none',
+        'rate limit on the units that attempts acquire: 100/minute, 5/second, 10/30s, or none',
       ),
     ({ rate }: ClientFlags & { readonly rate?: string }, name, units) => ({
       operation: 'limit-set',
@@ -93,12 +93,12 @@ export function limitCommands(): Command {
     }),
     limitsText,
   );
-  asks(limit.command('list').description('show all limits'), () => ({ operation: 'limits' }), limitsText);
+  asks(limit.command('list').description('list limits and their usage'), () => ({ operation: 'limits' }), limitsText);
   asks(
     limit
       .command('delete')
-      .description('delete a limit that nothing takes now; jobs that name it run without')
-      .argument('<name>', 'name of the limit'),
+      .description('delete a limit that is not in use; jobs that refer to it then run without it')
+      .argument('<name>', 'limit name'),
     (_flags, name) => ({ operation: 'limit-delete', name }),
     limitsText,
   );
@@ -112,9 +112,9 @@ function limitsText(reply: ClientReply): string {
 
 /** `carillon node list`, `drain` and `undrain`. */
 export function operatorCommands(): Command {
-  const node = clientGroup('node', 'what each node can do; keep new work from a node, let it take work again');
+  const node = clientGroup('node', 'list, drain and undrain nodes');
   asks(
-    node.command('list').description('list all nodes with their executors: a node gets only jobs of these'),
+    node.command('list').description('list nodes and the executors they support'),
     () => ({ operation: 'members' }),
     async (reply, { client }) => {
       const members = parseItems(reply);
@@ -130,13 +130,13 @@ export function operatorCommands(): Command {
   asks(
     node
       .command('drain')
-      .description('give a node no new work, also after it was started again, until undrain; what runs there goes on')
-      .argument('<node>', 'name of the node, as carillon cluster members shows it'),
+      .description('stop assigning work to a node until it is undrained, even across restarts; running jobs continue')
+      .argument('<node>', 'node name, as shown by carillon cluster members'),
     (_flags, name) => ({ operation: 'node-drain', name }),
     (reply) => `${nameIn(reply)} takes no new work: ${runningText(reply)}`,
   );
   asks(
-    node.command('undrain').description('let a node take work again').argument('<node>', 'name of the node'),
+    node.command('undrain').description('resume assigning work to a node').argument('<node>', 'node name'),
     (_flags, name) => ({ operation: 'node-undrain', name }),
     (reply) => `${nameIn(reply)} takes work\n`,
   );
@@ -169,14 +169,11 @@ interface SetFlags extends ClientFlags {
 function addSetCommand(cluster: Command): void {
   const set = cluster
     .command('set')
-    .description('change settings of the whole cluster; without flags show them')
-    .option(
-      '--default-zone <zone>',
-      'zone of jobs that name none; jobs that are there keep theirs until they are put again',
-    )
-    .option('--default-targets <n>', 'all, or on how many nodes a job runs that does not say')
-    .option('--keep-fires <duration>', 'how long outcomes of nominal times are kept, such as 400d')
-    .option('--keep-audit <duration>', 'how long it is kept who did what, such as 90d')
+    .description('change cluster settings, or show them if no flag is given')
+    .option('--default-zone <zone>', 'default time zone for jobs; existing jobs keep theirs until they are saved again')
+    .option('--default-targets <n>', 'default number of nodes that a job runs on, or all')
+    .option('--keep-fires <duration>', 'retention of schedule outcomes, such as 400d')
+    .option('--keep-audit <duration>', 'retention of the audit log, such as 90d')
     .addHelpText('after', '\nExample:\n  carillon cluster set --default-zone Europe/Berlin');
   asks<SetFlags>(
     set,

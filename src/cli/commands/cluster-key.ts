@@ -12,24 +12,21 @@ const KEY_BYTES = 32;
 export function addKeyCommands(cluster: Command): void {
   cluster
     .command('key')
-    .description('make the one secret that all nodes of a cluster share')
-    .argument(
-      '[file]',
-      'where the key is written, for its owner only; never over another file (default: it is printed)',
-    )
+    .description('generate the cluster key, the secret that all nodes share')
+    .argument('[file]', 'file to create, readable only by its owner; never overwritten (default: print the key)')
     .addHelpText('after', '\nExample:\n  carillon cluster key carillon.key')
     .action((file: string | undefined) => tell(() => makeKey(file)));
   cluster
     .command('token')
     .description('print the API token of a cluster whose servers were started with --join')
-    .argument('<file>', 'the key of the cluster')
+    .argument('<file>', 'cluster key file')
     .addHelpText('after', '\nExample:\n  export CARILLON_TOKEN=$(carillon cluster token carillon.key)')
     .action((file: string) => tell(() => `${tokenOfKey(keyIn(file))}\n`));
   cluster
     .command('publisher')
     .description('print a NATS login that can only publish messages for jobs, for a cluster started with --join')
-    .argument('<file>', 'the key of the cluster')
-    .argument('[name]', 'one of the --nats-publishers of the servers', DEFAULT_PUBLISHER)
+    .argument('<file>', 'cluster key file')
+    .argument('[name]', "a name from the servers' --nats-publishers", DEFAULT_PUBLISHER)
     .addHelpText('after', '\nExample:\n  carillon cluster publisher carillon.key >publisher.env')
     .action((file: string, name: string) => tell(() => publisherVariables(name, keyIn(file))));
 }

@@ -15,14 +15,12 @@ interface RecoverFlags {
 export function addRecoverCommand(cluster: Command): void {
   cluster
     .command('recover')
-    .description(
-      'bring back a cluster that has lost most of its servers for good, from the directory of one that is left',
-    )
-    .option('--data-dir <dir>', 'of the server, which is stopped')
-    .option('--json', 'print what was recovered as JSON')
+    .description('recover from permanent loss of quorum, using the data directory of a surviving server')
+    .option('--data-dir <dir>', 'data directory of the surviving server, which must be stopped')
+    .option('--json', 'print the result as JSON')
     .addHelpText(
       'after',
-      '\nFirst make sure that the lost servers do not run. Exit code: 0, 125 if nothing could be recovered.\n' +
+      '\nFirst make sure that the lost servers are not running. Exits with status 125 if recovery fails.\n' +
         '\nExample:\n  carillon cluster recover --data-dir /var/lib/carillon',
     )
     .action(async (flags: RecoverFlags) => {

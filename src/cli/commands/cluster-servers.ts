@@ -20,16 +20,18 @@ const WAIT_MS = 10 * 60_000;
 
 export function addServerCommands(cluster: Command): void {
   asks(
-    cluster.command('status').description('show who votes, who follows how far, and who waits'),
+    cluster
+      .command('status')
+      .description("show each server's role and replication lag, and servers waiting to be added"),
     () => ({ operation: 'cluster' }),
     (reply) => describeCluster(parseReply(reply)),
   );
   addChange(
     cluster
       .command('add')
-      .argument('<server>', 'name of a server that runs and waits for this cluster')
-      .description('let a new server into the cluster: it gets the log first, then it votes')
-      .option('--learner', 'it only follows, until it is promoted'),
+      .argument('<server>', 'name of a running server that is waiting to join')
+      .description('add a server to the cluster; it becomes a voter once it has caught up')
+      .option('--learner', 'add it as a non-voting learner, until it is promoted'),
     ({ learner }, name) => ({
       operation: 'server-add',
       name,
@@ -40,15 +42,15 @@ export function addServerCommands(cluster: Command): void {
     cluster
       .command('promote')
       .argument('<server>', 'name of a learner')
-      .description('let a learner vote, once it has the log'),
+      .description('promote a learner to voter once it has caught up'),
     (_flags, name) => ({ operation: 'server-promote', name }),
   );
   addChange(
     cluster
       .command('replace')
-      .argument('<server>', 'name of the server that is lost')
-      .description('put a new server in the place of one that is lost; it runs already, with an empty directory')
-      .option('--with <name>', 'name of the new server (default: it has the name of the lost one)'),
+      .argument('<server>', 'name of the lost server')
+      .description('replace a lost server with a new one that is already running with an empty data directory')
+      .option('--with <name>', 'name of the new server (default: the same name)'),
     ({ with: heir }, name) => ({
       operation: 'server-replace',
       name,
@@ -58,16 +60,16 @@ export function addServerCommands(cluster: Command): void {
   asks(
     cluster
       .command('remove')
-      .argument('<server>', 'name or id of a server of the cluster')
-      .description('take a server out of the cluster; refused where the others could not decide without it'),
+      .argument('<server>', 'server name or ID')
+      .description('remove a server from the cluster, unless that would lose quorum'),
     (_flags, name) => ({ operation: 'server-remove', name }),
     (reply, _session, name) => `${name} is removed\n${describeCluster(parseReply(reply))}`,
   );
   asks(
     cluster
       .command('transfer')
-      .argument('[server]', 'who shall lead (default: the one that is furthest)')
-      .description('hand the leadership to another server'),
+      .argument('[server]', 'the new leader (default: the most up-to-date server)')
+      .description('transfer leadership to another server'),
     (_flags, to) => ({ operation: 'transfer', query: given({ to }) }),
     (reply) => `${textOf(parseReply(reply)['leader'])} leads\n`,
   );
@@ -97,7 +99,7 @@ async function untilStarted({ ask, note }: Session, name: string, { operation }:
   }
 }
 
-const NO_WAIT = new Option('--no-wait', 'do not wait until it votes');
+const NO_WAIT = new Option('--no-wait', 'do not wait for the change to complete');
 
 /** Reports the new server's progress until it has the given role. */
 async function untilRole(

@@ -11,19 +11,20 @@ import { stopOnInterrupt, withPatience } from './run-wait.ts';
 
 export function execCommand(): Command {
   const exec = new Command('exec')
-    .description('run a line on a node without storing a job, and end with its exit code')
+    .description('run a one-off command on a node and exit with its exit code')
     .exitOverride(exitOnMistake)
     .usage('[options] -- <command...>')
-    .argument('<command...>', 'the line for a shell as one argument, or a program and its arguments')
-    .option('--tag <name=value>', 'run on a node with this tag; value:3 means on three of them (repeatable)', collect)
+    .argument('<command...>', 'a shell command as one argument, or a program and its arguments')
+    .option('--tag <name=value>', 'run on a node with this tag; value:3 runs on three such nodes (repeatable)', collect)
     .option('--node <name>', 'run on this node')
-    .option('--env <name=value>', 'a variable for its environment (repeatable)', collect)
-    .option('--payload <text>', 'its standard input')
+    .option('--env <name=value>', 'set an environment variable (repeatable)', collect)
+    .option('--payload <text>', 'standard input for the command')
     .addHelpText('after', `${CTRL_C}\n\nExample:\n  carillon exec --tag my_role=web:1 -- 'df -h | tail -1'`);
   return acts<ClientFlags & RunChangeFlags>(exec, (session, flags, ...words) => run(session, words, flags));
 }
 
-const CTRL_C = '\nCtrl-C stops the line. carillon job executions _exec shows the last 100.';
+const CTRL_C =
+  '\nCtrl-C stops the command. Runs are recorded under the job _exec: carillon job executions _exec shows the last 100.';
 
 async function run(session: Session, words: readonly string[], flags: RunChangeFlags): Promise<number> {
   const command = words.length === 1 ? (words[0] as string) : words.map(quoted).join(' ');

@@ -8,9 +8,9 @@ import { acts, clientGroup, textOf } from './client-command.ts';
 const UNHEALTHY = 1;
 
 export function healthCommand(): Command {
-  const health = clientGroup('health', 'ask a node whether it can work').addHelpText(
+  const health = clientGroup('health', "check a node's health").addHelpText(
     'after',
-    '\nWarnings, such as of a server that is not heard, go to stderr, or with --json into the answer.\nExit code: 0 healthy, 1 unhealthy, 125 no answer.',
+    '\nWarnings, such as an unreachable server, go to stderr, or into the response with --json.\nExit status: 0 healthy, 1 unhealthy, 125 no response.',
   );
   return acts(health, async ({ client, isJson, print, warn }) => {
     // Without --json, use the readiness probe: it needs no token and agents serve it too.

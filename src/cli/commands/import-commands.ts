@@ -10,7 +10,7 @@ import { readJobs } from './import-source.ts';
 import type { Source } from './import-sources.ts';
 
 export function importCommands(): Command {
-  const group = clientGroup('import', 'take jobs over from cron, Dkron or Kubernetes, as files for carillon apply');
+  const group = clientGroup('import', 'convert jobs from cron, Dkron or Kubernetes to files for carillon apply');
   addCrontab(group);
   addDkron(group);
   addResults(group);
@@ -22,17 +22,14 @@ function addCrontab(group: Command): void {
   const crontab = group
     .command('crontab')
     .alias('cron')
-    .description('read a crontab of a user or of the system')
-    .argument('<file>', 'the crontab; - reads standard input, as in crontab -l | carillon import crontab -')
-    .option('--user-column', 'a user stands before each command, as in /etc/crontab (default: found out)')
-    .option('--no-user-column', 'none does')
+    .description('import a user or system crontab')
+    .argument('<file>', 'crontab file, or - for standard input, as in crontab -l | carillon import crontab -')
+    .option('--user-column', 'entries have a user column, as in /etc/crontab (default: detect)')
+    .option('--no-user-column', 'entries have no user column')
     .option('--user <name>', 'run the commands as this user; the nodes must run as root')
-    .option('--home <dir>', 'the home directory of the user, in which cron starts the commands')
-    .option(
-      '--host <name>',
-      'the machine of the crontab; the names of its jobs begin with it, so that those of several machines differ',
-    )
-    .option('--prune', 'delete the files in --out whose lines have gone from the crontab')
+    .option('--home <dir>', "the user's home directory, in which cron starts commands")
+    .option('--host <name>', 'host that the crontab comes from; used as a job name prefix to keep hosts apart')
+    .option('--prune', 'delete files in --out whose entries were removed from the crontab')
     .addHelpText(
       'after',
       '\nExamples:\n  carillon import crontab /etc/crontab --out jobs\n  ssh web1 crontab -l | carillon import crontab - --host web1 --user ann --out jobs',
@@ -43,8 +40,8 @@ function addCrontab(group: Command): void {
 function addDkron(group: Command): void {
   const dkron = group
     .command('dkron')
-    .description('read the jobs of a running Dkron, or what its /v1/jobs has answered')
-    .argument('<url|file>', 'the address of a server of Dkron, or a file; - reads standard input')
+    .description('import jobs from a running Dkron or a saved /v1/jobs response')
+    .argument('<url|file>', 'Dkron server URL, a file, or - for standard input')
     .addHelpText('after', '\nExample:\n  carillon import dkron http://dkron:8080 --out jobs');
   imports(dkron, 'dkron');
 }
@@ -56,8 +53,8 @@ const RESULTS_AT_ONCE = 500;
 function addResults(group: Command): void {
   const results = group
     .command('dkron-results')
-    .description('give the jobs of the cluster the counters and last results that they have in Dkron')
-    .argument('<url|file>', 'as for import dkron');
+    .description('copy counters and last results from Dkron to the imported jobs')
+    .argument('<url|file>', 'Dkron server URL, a file, or - for standard input');
   acts(results, async (session, _flags, source) => {
     const found = [await readJobs(source ?? '')].flat() as readonly Readonly<Record<string, unknown>>[];
     const names = namesFor(found.map(({ name }) => String(name)));
@@ -81,10 +78,13 @@ function addResults(group: Command): void {
 function addKubernetes(group: Command): void {
   const kubernetes = group
     .command('kubernetes')
-    .description('read CronJobs of Kubernetes')
-    .argument('<file>', 'manifests in YAML or JSON; - reads standard input')
+    .description('import Kubernetes CronJobs')
+    .argument('<file>', 'YAML or JSON manifests, or - for standard input')
     .addOption(
-      new Option('--executor <name>', 'run the containers in Kubernetes, or on the nodes as containers or commands')
+      new Option(
+        '--executor <name>',
+        'where the jobs run: in Kubernetes, or on the nodes as containers or shell commands',
+      )
         .choices(TASK_EXECUTORS)
         .default('kubernetes'),
     )
@@ -98,11 +98,14 @@ function addKubernetes(group: Command): void {
 /** Adds the common flags and the action. The importers are slow to load, so they are loaded on demand. */
 function imports(command: Command, source: Source): void {
   command
-    .option('--timezone <zone>', 'the zone of times that name none (default: that of this machine; of servers: UTC)')
+    .option(
+      '--timezone <zone>',
+      'time zone for schedules that set none (default: local for crontab, detected for Dkron, UTC for Kubernetes)',
+    )
     .option('--tag <name=value>', 'run the jobs on nodes with this tag (repeatable)', collect)
-    .option('--label <name=value>', 'give the jobs this label, for carillon apply --prune (repeatable)', collect)
-    .option('--out <dir>', 'write a file for each job into this directory (default: all to standard output)')
-    .option('--overwrite', 'replace files there that have other content')
+    .option('--label <name=value>', 'add this label to the jobs, for carillon apply --prune (repeatable)', collect)
+    .option('--out <dir>', 'write one file per job to this directory (default: print all to standard output)')
+    .option('--overwrite', 'overwrite existing files that differ')
     .option('--json', 'write JSON instead of YAML')
     .action(async (file: string) => {
       const flags = command.opts();

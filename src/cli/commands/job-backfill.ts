@@ -37,19 +37,22 @@ const PARALLEL_MAX = 100;
 export function addBackfill(job: Command): void {
   const backfill = job
     .command('backfill')
-    .description('run jobs for their times in a stretch of the past, oldest first')
-    .argument('[name]', 'name of the job')
-    .option('--all', 'all jobs; with --missing')
-    .option('--label <name=value>', 'all jobs with this label in their metadata; with --missing')
+    .description('run jobs for their scheduled times in a past period, oldest first')
+    .argument('[name]', 'job name')
+    .option('--all', 'backfill all jobs; requires --missing')
+    .option('--label <name=value>', 'backfill jobs with this label; requires --missing')
     .option(
       '--from <time>',
-      "the first time is at it or later: 24h for a day ago, yesterday or 18:00 on the job's clock, or RFC 3339; default with --missing: 24h",
+      'start of the period, inclusive: 24h (a day ago), yesterday or 18:00 (job time zone), or RFC 3339 (default with --missing: 24h)',
     )
-    .option('--to <time>', 'the last time is at it or before; default: now')
-    .option('--parallel <n>', `so many runs at once (1 to ${PARALLEL_MAX}); default: 1, or one of each of 10 jobs`)
-    .option('--missing', 'only times that `job missed` lists: they were missed, or their run was lost with its node');
+    .option('--to <time>', 'end of the period, inclusive (default: now)')
+    .option(
+      '--parallel <n>',
+      `number of concurrent runs, 1 to ${PARALLEL_MAX} (default: 1 for a single job; otherwise 10 jobs with one run each)`,
+    )
+    .option('--missing', 'only the times that job missed lists: missed, or lost with their node');
   addMissedOptions(backfill)
-    .option('--dry-run', 'say how many times of which jobs it would run, and run nothing')
+    .option('--dry-run', 'show what would run without running it')
     .addHelpText(
       'after',
       `${HELP}\n\nExample:\n  carillon job backfill --all --missing --paused --from 22:00 --dry-run`,
@@ -58,14 +61,14 @@ export function addBackfill(job: Command): void {
 }
 
 const HELP = `
-Without --missing each time that the schedule of today names is run, those that have succeeded too. --paused, --restored and
---skipped belong to --missing; --skipped with a name adds the times before the job was put.
+Without --missing, every time in the job's current schedule is run, even if it has already succeeded. --paused,
+--restored and --skipped apply to --missing; with a job name, --skipped also adds times before the job was created.
 
-With --all and --label parents come first, and a job is left out while it is paused or lacks the end of a parent (after).
+With --all or --label, parents run first, and jobs that are paused or have an unmet dependency (after) are skipped.
 
-Each run finds its time in CARILLON_SCHEDULED_AT, and waits behind all other work. After Ctrl-C, or a pause of the job, no further ones
-begin. Exit code: 1 if a run failed, or was dropped (keep_runs) before its end was read, or if a pause has cut the backfill short.
-At most ${TIMES_MAX} times are filled at once.`;
+Each run gets its time in CARILLON_SCHEDULED_AT and has the lowest priority. Ctrl-C or pausing the job stops further runs.
+Exits with status 1 if a run failed or was evicted (keep_runs) before its result was read, or if the job was paused.
+One backfill covers at most ${TIMES_MAX} times.`;
 
 async function fill(session: Session, name: string | undefined, flags: BackfillFlags): Promise<number> {
   const { label, all, missing, from, to } = flags;

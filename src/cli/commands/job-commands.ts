@@ -4,7 +4,7 @@ import { type Adders, commandGroup } from './command-group.ts';
 
 export function jobCommands(typed?: string): Promise<Command> {
   return commandGroup(
-    { name: 'job', description: 'put, look at, run and delete jobs', adders: ADDERS, meant: MEANT },
+    { name: 'job', description: 'create, inspect, run and delete jobs', adders: ADDERS, meant: MEANT },
     typed,
   );
 }
@@ -41,10 +41,10 @@ const ADDERS: Adders = {
 };
 
 const START = 'carillon job run NAME runs a job now';
-const STOP = 'carillon job stop NAME ends its runs';
-const OUTPUT = 'carillon job logs NAME shows what its newest run has printed';
+const STOP = 'carillon job stop NAME cancels its runs';
+const OUTPUT = 'carillon job logs NAME shows the output of its latest run';
 const BACK =
-  'carillon job versions NAME lists how a job was, and carillon job restore-version NAME VERSION brings it back';
+  "carillon job versions NAME lists a job's versions, and carillon job restore-version NAME VERSION restores one";
 const CHANGE = 'carillon job get NAME --json | carillon job put - --schedule @daily changes one field';
 
 /** Suggestions for commonly guessed subcommands. They are not run, because a wrong guess could do harm. */
@@ -54,8 +54,8 @@ const MEANT: Readonly<Record<string, string>> = {
   output: OUTPUT,
   update: CHANGE,
   edit: CHANGE,
-  history: 'carillon job executions NAME lists how a job went, and carillon job versions NAME how the job was',
-  unpause: 'carillon job resume NAME ends a pause',
+  history: "carillon job executions NAME lists a job's attempts, and carillon job versions NAME lists its changes",
+  unpause: 'carillon job resume NAME resumes a paused job',
   release: 'carillon job unquarantine NAME releases a quarantined job',
   start: START,
   trigger: START,

@@ -6,8 +6,8 @@ import { acts, type Document, forEach, textOf } from './client-command.ts';
 export function addDelete(job: Command): void {
   const remove = job
     .command('delete')
-    .description('delete jobs with their history; what runs now goes on')
-    .argument('<name...>', 'names of the jobs');
+    .description('delete jobs and their history; running attempts continue')
+    .argument('<name...>', 'job names');
   acts(remove, (session, _flags, ...names) =>
     forEach(session, names, async (name) => {
       const { ask, isJson, print, warn } = session;

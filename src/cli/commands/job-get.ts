@@ -8,7 +8,7 @@ import { isPaused } from './pause-text.ts';
 
 export function addGet(job: Command): void {
   asks(
-    job.command('get').description('show one job').argument('<name>', 'name of the job'),
+    job.command('get').description('show a job').argument('<name>', 'job name'),
     (_flags, name) => ({ operation: 'get', name }),
     (reply) => {
       const nowMs = Date.now();

@@ -20,11 +20,11 @@ export function addHistoryCommands(job: Command): void {
 function addExecutions(job: Command): void {
   const executions = job
     .command('executions')
-    .description('list the attempts of a job, newest first, or show one with its output')
-    .argument('<name>', 'name of the job')
-    .argument('[id]', 'id of one execution')
-    .option('--limit <n>', `at most so many (default: ${EXECUTIONS})`)
-    .option('--output', 'show the output of each below the table, and what functions returned')
+    .description("list a job's attempts, newest first, or show one with its output")
+    .argument('<name>', 'job name')
+    .argument('[id]', 'execution ID')
+    .option('--limit <n>', `maximum number of executions (default: ${EXECUTIONS})`)
+    .option('--output', "also show each execution's output and result")
     .addHelpText('after', '\nExamples:\n  carillon job executions backup --limit 5 --output');
   acts<ExecutionsFlags>(executions, async (session, flags, name, id) => {
     const { ask, isJson, print } = session;
@@ -112,15 +112,15 @@ interface FiresFlags extends ClientFlags {
 function addFires(job: Command): void {
   const fires = job
     .command('fires')
-    .description('list the nominal times of a job and what became of them, newest first')
-    .argument('<name>', 'name of the job')
+    .description("list a job's scheduled times and their outcomes, newest first")
+    .argument('<name>', 'job name')
     .option(
       '--from <time>',
-      "24h for a day ago, 18:00 for the last one on the job's clock, or RFC 3339; default: 24 h before the end",
+      'start of the period: 24h (a day ago), 18:00 (job time zone) or RFC 3339 (default: 24 hours before --to)',
     )
-    .addOption(new Option('--since <time>', 'as other lists name it').hideHelp().conflicts('from'))
-    .option('--to <time>', 'the same; default: now')
-    .option('--limit <n>', `at most so many (default: ${FIRES})`)
+    .addOption(new Option('--since <time>', 'alias for --from').hideHelp().conflicts('from'))
+    .option('--to <time>', 'end of the period, in the same formats (default: now)')
+    .option('--limit <n>', `maximum number of entries (default: ${FIRES})`)
     .addHelpText('after', '\nExample:\n  carillon job fires backup --from 72h');
   acts<FiresFlags>(fires, async (session, { since, from = since, to, limit }, name = '') => {
     const call = {

@@ -35,17 +35,17 @@ interface ListFlags extends ClientFlags {
 export function addListCommand(job: Command): void {
   const list = job
     .command('list')
-    .description('list jobs; OK and FAILED count attempts, of which a run with retries may have several')
-    .option('--search <text>', 'part of the name or display name')
-    .option('--status <status>', 'success, failed, partially_failed, untriggered or missed')
-    .option('--disabled', 'only disabled ones')
-    .option('--enabled', 'only enabled ones')
-    .option('--label <name=value>', 'only those with this metadata (repeatable)', collect)
-    .addOption(new Option('--metadata <name=value>', 'the same').argParser(collect).hideHelp())
-    .option('--sort <field>', 'name, schedule, success_count, error_count, last_success, last_error, next')
-    .option('--descending', 'greatest first')
-    .option('--start <n>', 'leave out the first n')
-    .option('--limit <n>', 'at most so many; default: all')
+    .description('list jobs; the OK and FAILED columns count attempts, including retries')
+    .option('--search <text>', 'filter by part of the name or display name')
+    .option('--status <status>', 'filter by status: success, failed, partially_failed, untriggered or missed')
+    .option('--disabled', 'show only disabled jobs')
+    .option('--enabled', 'show only enabled jobs')
+    .option('--label <name=value>', 'filter by label (repeatable)', collect)
+    .addOption(new Option('--metadata <name=value>', 'alias for --label').argParser(collect).hideHelp())
+    .option('--sort <field>', 'sort by name, schedule, success_count, error_count, last_success, last_error or next')
+    .option('--descending', 'sort in descending order')
+    .option('--start <n>', 'skip the first n jobs')
+    .option('--limit <n>', 'maximum number of jobs (default: all)')
     .addHelpText('after', '\nExample:\n  carillon job list --status failed --sort last_error --descending');
   acts<ListFlags>(list, async (session, flags) => {
     const { ask, isJson, print } = session;

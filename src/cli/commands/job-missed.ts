@@ -15,13 +15,13 @@ const LIMIT = '100';
 export function addMissed(job: Command): void {
   const missed = job
     .command('missed')
-    .description('list the times that did not run and that no backfill has made up for, newest first')
-    .argument('[name]', 'name of the job; default: all jobs')
-    .option('--label <name=value>', 'only of jobs with this label in their metadata')
-    .option('--since <time>', 'so far back: 24h, 18:00 (in the zone of the cluster), or RFC 3339', '24h');
+    .description('list scheduled times that did not run and have not been backfilled, newest first')
+    .argument('[name]', 'job name (default: all jobs)')
+    .option('--label <name=value>', 'filter by label')
+    .option('--since <time>', 'start of the period: 24h, 18:00 (cluster time zone) or RFC 3339', '24h');
   addMissedOptions(missed)
-    .option('--limit <n>', `at most so many (default: ${LIMIT})`)
-    .addHelpText('after', '\nTo run what is listed: carillon job backfill --all --missing, with the same flags');
+    .option('--limit <n>', `maximum number of entries (default: ${LIMIT})`)
+    .addHelpText('after', '\nTo run the listed times: carillon job backfill --all --missing, with the same flags');
   acts<ListFlags>(missed, async (session, { since, limit, ...flags }, name) => {
     const { isJson, note, print } = session;
     const most = wholeNumber('--limit', limit ?? LIMIT);

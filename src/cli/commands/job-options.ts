@@ -22,7 +22,8 @@ export function addJobOptions(command: Command): void {
     const isLong = placeholder.length > PLACEHOLDER_MAX;
     const words = `--${name} ${isLong ? '<word>' : placeholder}`.trim();
     const help = `${isLong ? `${placeholder.slice(1, -1).replaceAll('|', ', ')}: ` : ''}${plainText(meaning)}`;
-    if (placeholder === '<name=value>') command.option(words, `${help} (repeatable; <name>- takes one away)`, collect);
+    if (placeholder === '<name=value>')
+      command.option(words, `${help} (repeatable; <name>- removes an entry)`, collect);
     else if (LISTS.has(placeholder)) command.option(words, help, joined);
     else command.option(words, help);
   }

@@ -9,10 +9,10 @@ export function addPut(job: Command): void {
   const put = job
     .command('put')
     .alias('create')
-    .description('create a job, or replace it as a whole')
-    .argument('[file]', 'the job in JSON or YAML, or a list of jobs; - reads standard input');
+    .description('create a job, or replace an existing one entirely')
+    .argument('[file]', 'JSON or YAML file with one or more jobs, or - for standard input');
   addJobOptions(put);
-  put.option('--run-on-create', 'run it once, now').addHelpText(
+  put.option('--run-on-create', 'also run the job once immediately').addHelpText(
     'after',
     `
 Examples:

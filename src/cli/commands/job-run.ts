@@ -52,40 +52,46 @@ const GRACE_MS = 15_000;
 export function addRunCommand(job: Command): void {
   const run = job
     .command('run')
-    .description('run a job now and print its output, at a terminal while it runs')
-    .argument('<name>', 'name of the job')
-    .option('-f, --follow', 'print the output while the job runs in a pipe too, as in the log of a CI server')
-    .option('--no-wait', 'print the id of the run and end at once')
-    .addOption(new Option('--wait', 'what it does anyway').hideHelp())
-    .option('--stop-on-interrupt', 'Ctrl-C, and TERM, stop the run too')
-    .option('--command <line>', 'run this line instead of the one of the job')
-    .option('--env <name=value>', 'a further variable for its environment (repeatable)', collect)
-    .option('--payload <text>', 'its input: standard input, the input of a function or the body of a request')
-    .option('--input <name=value>', 'a value for one of the inputs of the job (repeatable)', collect)
-    .option('--tag <name=value>', 'run on nodes with these tags instead of those of the job (repeatable)', collect)
-    .option('--node <name>', 'run on this node, which must have the tags')
-    .option('--at <time>', 'begin it then, and end at once: 18:00, "Monday 06:00" or 2027-01-31T09:30:00Z')
-    .option('--delay <duration>', 'begin it so much later, and end at once')
-    .option('--key <text>', 'begin no second run of the job while one with this key is open')
+    .description('run a job now and print its output (live on a terminal)')
+    .argument('<name>', 'job name')
+    .option('-f, --follow', 'stream the output even when not on a terminal, for example in CI')
+    .option('--no-wait', 'print the run ID and exit without waiting')
+    .addOption(new Option('--wait', 'wait for the run (the default)').hideHelp())
+    .option('--stop-on-interrupt', 'cancel the run on Ctrl-C or SIGTERM')
+    .option('--command <line>', "override the job's command")
+    .option('--env <name=value>', 'set an environment variable (repeatable)', collect)
+    .option('--payload <text>', 'payload for the run: standard input, function input or request body')
+    .option('--input <name=value>', "set one of the job's inputs (repeatable)", collect)
+    .option('--tag <name=value>', "override the job's node tags (repeatable)", collect)
+    .option('--node <name>', 'run on this node, which must match the tags')
+    .option(
+      '--at <time>',
+      'start the run at this time, without waiting for it: 18:00, "Monday 06:00" or 2027-01-31T09:30:00Z',
+    )
+    .option('--delay <duration>', 'start the run after this delay, without waiting for it')
+    .option('--key <text>', 'deduplication key: start no new run while the job has an active run with this key')
     .option(
       '--on-same-key <what>',
-      'if one is open: keep it (default), update its payload while it is delayed, postpone its time too, or replace it',
+      'what to do with an active run that has the key: keep (default), update (its payload, while delayed), postpone (its time too) or replace',
       (what) => what.toLowerCase(),
     )
-    .option('--key-for <duration>', 'the key stays taken for so long, even if the run has ended')
-    .option('--concurrency-key <text>', 'begin it when no earlier run of the job with the same text goes on')
-    .option('--priority <0-9>', 'among the waiting runs of the job: each step counts as much as a minute of waiting')
-    .option('--timeout <duration>', 'how long to wait for its end; the run goes on after that', RUN_TIMEOUT)
-    .option('--request-id <id>', 'begin no second run under this id until ten minutes after the end of the first')
-    .option('--again', 'with --request-id: run once more if the run of that id has failed or was stopped')
+    .option('--key-for <duration>', 'keep the key reserved for this long, even after the run has finished')
+    .option('--concurrency-key <text>', "run in order (FIFO) with the job's other runs that have this key")
+    .option('--priority <0-9>', "priority among the job's waiting runs; each level is worth one minute of waiting")
+    .option('--timeout <duration>', 'how long to wait for the run; it continues after the timeout', RUN_TIMEOUT)
+    .option(
+      '--request-id <id>',
+      'idempotency key: a repeat starts no new run until ten minutes after the first has finished',
+    )
+    .option('--again', 'with --request-id: run again if the earlier run failed or was cancelled')
     .addHelpText(
       'after',
       `
-Exit code: the highest of the job's on all nodes, 128+n for a signal, 124 timed out, 130 cancelled, 1 failed without
-a code; 125 when carillon itself could not do it. Ctrl-C ends the command with 130, not the run, which goes on unless
---stop-on-interrupt is given. In a pipe the end of the server that was asked ends the command too, with 125 and a line
-that says so; at a terminal, and with --follow, the command waits half a minute for a server. With --no-wait an id that is
-printed means that the run has been accepted.
+Exit status: the job's highest exit code across all nodes; 128+n for signal n, 124 timed out, 130 cancelled, 1 failed
+without an exit code, 125 if the command itself failed. Ctrl-C exits with 130 and leaves the run running, unless
+--stop-on-interrupt is set. If the server goes down, the command exits with 125; on a terminal or with --follow, it
+first retries for 30 seconds. With --no-wait, a printed ID means that the run was accepted.
+
 
 Examples:
   carillon job run backup

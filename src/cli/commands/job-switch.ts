@@ -5,14 +5,14 @@ import { asks } from './client-command.ts';
 import { heldText } from './pause-text.ts';
 
 export function addSwitches(job: Command): void {
-  addSwitch(job, 'enable', 'fire jobs by their schedules again; what is enabled stays so');
-  addSwitch(job, 'disable', 'keep jobs, but do not fire them; what is disabled stays so');
-  addSwitch(job, 'toggle', 'disable enabled jobs, enable disabled ones');
+  addSwitch(job, 'enable', 'enable jobs, so that they run on schedule again');
+  addSwitch(job, 'disable', 'disable jobs, so that they no longer run on schedule');
+  addSwitch(job, 'toggle', 'disable enabled jobs and enable disabled ones');
   asks(
     job
       .command('unquarantine')
       .description('release jobs that were quarantined after an internal error')
-      .argument('<name...>', 'names of the jobs'),
+      .argument('<name...>', 'job names'),
     (_flags, name) => ({ operation: 'unquarantine', name }),
     (_reply, _session, name) => `job ${name} is released from quarantine\n`,
   );
@@ -20,7 +20,7 @@ export function addSwitches(job: Command): void {
 
 function addSwitch(job: Command, operation: 'enable' | 'disable' | 'toggle', description: string): void {
   asks(
-    job.command(operation).description(description).argument('<name...>', 'names of the jobs'),
+    job.command(operation).description(description).argument('<name...>', 'job names'),
     (_flags, name) => ({ operation, name }),
     (reply, _session, name) => {
       const job = parseReply(reply);

@@ -13,10 +13,10 @@ interface VersionsFlags extends ClientFlags {
 export function addVersions(job: Command): void {
   const versions = job
     .command('versions')
-    .description('list the versions of a job with what differs, or show one; also of a job that was deleted')
-    .argument('<name>', 'name of the job')
-    .argument('[version]', 'the number of one')
-    .option('--from <version>', 'with a version: what differs from this one; default: from the one before')
+    .description("list a job's versions and their changes, or show one version; works for deleted jobs too")
+    .argument('<name>', 'job name')
+    .argument('[version]', 'version number')
+    .option('--from <version>', 'version to compare with (default: the previous one)')
     .addHelpText(
       'after',
       '\nExamples:\n  carillon job versions backup\n  carillon job versions backup 1207 --from 1100\n  carillon job restore-version backup 1100',
@@ -31,9 +31,9 @@ export function addVersions(job: Command): void {
   asks(
     job
       .command('restore-version')
-      .description('put a job again as it was in a version; also a job that was deleted')
-      .argument('<name>', 'name of the job')
-      .argument('<version>', 'its number, as carillon job versions lists it'),
+      .description('roll a job back to an earlier version; works for deleted jobs too')
+      .argument('<name>', 'job name')
+      .argument('<version>', 'version number, as shown by carillon job versions'),
     (_flags, name = '', version = '') => ({ operation: 'version-restore', name, id: numberOf(version) }),
     (_reply, _session, name, version) => `job ${name} is as it was in version ${version}\n`,
   );

@@ -18,11 +18,11 @@ interface Why {
 export function addWhy(job: Command): void {
   const why = job
     .command('why')
-    .description('say what became of one time of a job, from its schedule to its end, or why it did not run')
-    .argument('<name>', 'name of the job')
+    .description('explain what happened to a scheduled run, or why it did not run')
+    .argument('<name>', 'job name')
     .argument(
       '[time...]',
-      "a time as commands print it, or 03:00 for the last one on the job's clock; default: the newest that was due",
+      "a timestamp, or 03:00 for the most recent 03:00 in the job's time zone (default: the latest scheduled time)",
     )
     .addHelpText('after', '\nExamples:\n  carillon job why backup\n  carillon job why backup 03:00');
   acts(why, async (session, _flags, name = '', ...words) => {

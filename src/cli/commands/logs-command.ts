@@ -20,16 +20,13 @@ interface LogsFlags extends ClientFlags {
 export function addRunLogs(run: Command): void {
   const logs = run
     .command('logs')
-    .description('show what a run has printed, and with -f what it prints until it ends')
-    .argument('<run>', 'id of the run, as carillon job run --no-wait prints it');
+    .description("show a run's output")
+    .argument('<run>', 'run ID, as printed by carillon job run --no-wait');
   acts<LogsFlags>(withLogsFlags(logs), (session, flags, id) => showLogs(session, id, flags));
 }
 
 export function addJobLogs(job: Command): void {
-  const logs = job
-    .command('logs')
-    .description('show what the newest run of a job has printed, and with -f what it prints until it ends')
-    .argument('<name>', 'name of the job');
+  const logs = job.command('logs').description("show the output of a job's latest run").argument('<name>', 'job name');
   acts<LogsFlags>(withLogsFlags(logs), async (session, flags, name) => {
     const [newest] = parseItems(await session.ask({ operation: 'runs', name, query: { _end: '1' } }));
     if (newest !== undefined) return showLogs(session, textOf(newest['id']), flags);
@@ -40,8 +37,8 @@ export function addJobLogs(job: Command): void {
 
 function withLogsFlags(command: Command): Command {
   return command
-    .option('-f, --follow', 'go on until the run has ended')
-    .option('--node <name>', 'only what it prints on this node');
+    .option('-f, --follow', 'stream the output until the run finishes')
+    .option('--node <name>', 'show only the output from this node');
 }
 
 async function showLogs(

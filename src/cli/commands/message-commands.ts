@@ -10,17 +10,17 @@ interface TestFlags extends ClientFlags {
 }
 
 export function messageCommands(): Command {
-  const message = clientGroup('message', 'messages about jobs to people and programs').alias('notification');
+  const message = clientGroup('message', 'inspect and test job notifications').alias('notification');
   asks(
-    message.command('list').description('list the messages that were not delivered, with the reasons'),
+    message.command('list').description('list undelivered notifications and why they failed'),
     () => ({ operation: 'message-list' }),
     (reply) => messagesText(parseReply(reply) as unknown as Messages, Date.now()),
   );
   acts<TestFlags>(
     message
       .command('test')
-      .description('send a test to each receiver, from the server that is asked')
-      .option('--job <name>', 'only to the receivers of messages about this job')
+      .description('send a test notification to each receiver, from the server you connect to')
+      .option('--job <name>', "send only to this job's receivers")
       .addHelpText('after', '\nExample:\n  carillon message test --job backup'),
     async ({ ask, isJson, print, where }, { job }) => {
       const reply = await ask({ operation: 'message-test', query: given({ job }) });

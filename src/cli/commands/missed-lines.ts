@@ -22,12 +22,9 @@ export interface MissedWish extends MissedFlags {
 
 export function addMissedOptions(command: Command): Command {
   return command
-    .option('--paused', 'also times that a pause has skipped')
-    .option('--restored', 'also times between a backup and its restore: they may have run')
-    .option(
-      '--skipped',
-      'also all times that were skipped on purpose: those two, and for another run or a disabled job',
-    );
+    .option('--paused', 'include times skipped by a pause')
+    .option('--restored', 'include times between a backup and its restore, which may have run')
+    .option('--skipped', 'include all times skipped on purpose: both of the above, overlapping runs and disabled jobs');
 }
 
 /** Initial page size; halved whenever a response is too large for NATS. */

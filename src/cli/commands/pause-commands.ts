@@ -17,25 +17,23 @@ interface PauseFlags extends ClientFlags {
 export function addPauseCommands(job: Command): void {
   const pause = job
     .command('pause')
-    .description(
-      'hold jobs back until they are resumed: their nominal times are skipped, runs that wait and retries are held; runs by hand still work',
-    )
-    .option('--reason <text>', 'shown with each job that is held back')
+    .description('pause jobs: scheduled runs are skipped, queued runs and retries wait, manual runs still start')
+    .option('--reason <text>', 'reason to show with each paused job')
     .option(
       '--until <time>',
-      'such as 2h, 2026-12-24T18:00:00Z, 06:00 or "Monday 06:00", in the zone of the job; with --label or --all in that of the cluster',
+      'when to resume: 2h, 2026-12-24T18:00:00Z, 06:00 or "Monday 06:00" (job time zone; cluster time zone with --label or --all)',
     )
     .addHelpText(
       'after',
-      '\nExample:\n  carillon job pause --label team=db --reason "the database moves" --until "Monday 06:00"',
+      '\nExample:\n  carillon job pause --label team=db --reason "database migration" --until "Monday 06:00"',
     );
   const resume = job
     .command('resume')
-    .description('fire jobs by their schedules again; `job backfill --missing --paused` runs what was skipped');
+    .description('resume paused jobs; use job backfill --missing --paused to run the skipped times');
   for (const command of [pause, resume]) {
     command
-      .argument('[name...]', 'names of the jobs')
-      .option('--label <name=value>', 'all jobs with this label in their metadata, also those that are put later')
+      .argument('[name...]', 'job names')
+      .option('--label <name=value>', 'all jobs with this label, including those created later')
       .option('--all', 'all jobs');
     asks<PauseFlags>(
       command,

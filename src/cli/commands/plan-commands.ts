@@ -24,9 +24,12 @@ interface ApplyFlags extends PlanFlags {
 }
 
 export function planCommand(): Command {
-  const plan = filesCommand('plan', 'show what job files would change: ends with 0 for nothing, 1 for changes');
+  const plan = filesCommand(
+    'plan',
+    'show what applying job files would change; exits with 0 if nothing, 1 if there are changes',
+  );
   plan
-    .option('--out <file>', 'keep the plan for carillon apply --plan, which stores this and nothing else')
+    .option('--out <file>', 'save the plan for carillon apply --plan')
     .addHelpText(
       'after',
       '\nExamples:\n  carillon plan -f jobs\n  carillon plan -f jobs --prune --label team=db --out jobs.plan',
@@ -42,10 +45,10 @@ export function planCommand(): Command {
 }
 
 export function applyCommand(): Command {
-  const apply = filesCommand('apply', 'check job files, then store all that they change');
+  const apply = filesCommand('apply', 'validate job files and apply their changes');
   apply
-    .option('--plan <file>', 'store what carillon plan --out has kept, but for jobs that have changed since')
-    .option('--yes', 'remove jobs without a question')
+    .option('--plan <file>', 'apply a plan saved by carillon plan --out; jobs that have changed since are skipped')
+    .option('--yes', 'delete jobs without asking for confirmation')
     .addHelpText(
       'after',
       '\nExamples:\n  carillon apply -f jobs\n  carillon apply -f jobs --prune --label team=db --yes\n  carillon apply --plan jobs.plan',
@@ -75,9 +78,13 @@ export function filesCommand(name: string, description: string): Command {
     .description(description)
     .exitOverride(exitOnMistake)
     .allowExcessArguments()
-    .option('-f, --file <path>', 'directory or file with jobs in YAML or JSON, or - (repeatable)', collect)
-    .option('--prune', 'remove jobs that have the label and are in no file')
-    .option('--label <name=value>', 'for --prune: only jobs with this metadata (repeatable)', collect);
+    .option(
+      '-f, --file <path>',
+      'YAML or JSON job file, a directory of them, or - for standard input (repeatable)',
+      collect,
+    )
+    .option('--prune', 'delete jobs that match --label and are not in any file')
+    .option('--label <name=value>', 'label that selects the jobs --prune may delete (repeatable)', collect);
 }
 
 /** A saved plan is complete, so the flags that select files are rejected. */

@@ -34,14 +34,21 @@ const LAST = '7d';
 const RUNS_MAX = 200_000;
 
 export function rehearseCommand(): Command {
-  const command = filesCommand('rehearse', 'say which runs would be late, skipped or missed, now and after a change');
+  const command = filesCommand(
+    'rehearse',
+    'simulate which runs would be late, skipped or missed, with and without a change',
+  );
   command
-    .option('--last <duration>', `the stretch of time that is rehearsed, such as 30d (default: ${LAST})`)
-    .option('--until <time>', 'its end, in the past: 18:00, yesterday 18:00 (in the zone of the cluster), or RFC 3339')
-    .option('--without <node>', 'take this node away, from the beginning or as in a1@12:00 (repeatable)', collect)
+    .option('--last <duration>', `length of the simulated period, such as 30d (default: ${LAST})`)
+    .option('--until <time>', 'end of the period, in the past: 18:00, yesterday 18:00 (cluster time zone) or RFC 3339')
+    .option(
+      '--without <node>',
+      'simulate without this node, from the start or from a time, as in a1@12:00 (repeatable)',
+      collect,
+    )
     .addHelpText(
       'after',
-      '\nEach run succeeds, and takes as long as it really did, or as most runs of its job; a minute if there was none. Nodes, limits, calendars\nand pauses are those of now.\n\nExamples:\n  carillon rehearse\n  carillon rehearse -f jobs --last 30d\n  carillon rehearse --without a1',
+      '\nEvery simulated run succeeds. It takes as long as the real run did, or else the median for its job (one minute without\nhistory). The current nodes, limits, calendars and pauses are used.\n\nExamples:\n  carillon rehearse\n  carillon rehearse -f jobs --last 30d\n  carillon rehearse --without a1',
     );
   acts<RehearseFlags>(command, async (session, flags, ...others) => {
     const hasFiles = flags.file !== undefined || others.length > 0;

@@ -25,11 +25,11 @@ const FORMING_MS = 15_000;
 
 export function restoreCommand(): Command {
   const restore = new Command('restore')
-    .description('bring a backup into a new cluster, or its jobs alone into any cluster')
+    .description('restore a backup into a new cluster, or only its jobs into any cluster')
     .exitOverride(exitOnMistake)
-    .argument('<file>', 'a file of carillon backup, or s3://BUCKET/KEY')
-    .option('--jobs-only', 'jobs with their calendars, limits and pauses alone; what is there stays as it is')
-    .option('--replace', 'with --jobs-only: the backup takes the place of jobs, calendars and limits that are there')
+    .argument('<file>', 'backup file or s3://BUCKET/KEY')
+    .option('--jobs-only', 'restore only jobs with their calendars, limits and pauses; existing ones are kept')
+    .option('--replace', 'with --jobs-only: overwrite existing jobs, calendars and limits')
     .addHelpText('after', '\nExample:\n  carillon restore carillon.backup');
   acts<RestoreFlags>(restore, async (session, { jobsOnly, replace }, file = '') => {
     if (replace === true && jobsOnly !== true)

@@ -10,15 +10,15 @@ export function addRunAgain(run: Command): void {
   const again = run
     .command('again')
     .alias('retry')
-    .description('repeat runs that failed or were missed, each once only, with what they were given')
+    .description('retry failed or missed runs with their original input; each is retried only once')
     .option(
       '--since <time>',
-      'only those that ended since then: 1h, 18:00 (in the zone of --job, else of the cluster), or RFC 3339',
+      'only runs that finished since: 1h, 18:00 (time zone of --job, or of the cluster) or RFC 3339',
     )
-    .option('--job <name>', 'only those of this job')
-    .option('--node <name>', 'only those that this node was given')
-    .option('--label <name=value>', 'only those of jobs with this metadata (repeatable)', collect)
-    .option('--limit <n>', `at most so many, the newest first (default: ${LIMIT})`)
+    .option('--job <name>', 'filter by job')
+    .option('--node <name>', 'filter by node')
+    .option('--label <name=value>', 'filter by job label (repeatable)', collect)
+    .option('--limit <n>', `maximum number of runs, newest first (default: ${LIMIT})`)
     .addHelpText('after', '\nExample:\n  carillon run again --job remind --since 1h');
   acts<ListFlags>(again, async (session, flags) => {
     const limit = wholeNumber('--limit', flags.limit ?? LIMIT);

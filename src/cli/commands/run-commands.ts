@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { type Adders, commandGroup } from './command-group.ts';
 
 export function runCommands(typed?: string): Promise<Command> {
-  const description = 'list runs, read their output, wait for them and stop them';
+  const description = 'list, inspect, wait for, retry and cancel runs';
   return commandGroup({ name: 'run', description, adders: ADDERS, meant: MEANT }, typed);
 }
 
@@ -24,5 +24,5 @@ const ADDERS: Adders = {
 
 const MEANT: Readonly<Record<string, string>> = {
   get: 'carillon run show ID shows a run',
-  why: 'carillon job why NAME explains what became of a time',
+  why: 'carillon job why NAME explains the outcome of a scheduled run',
 };

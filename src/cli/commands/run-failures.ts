@@ -19,10 +19,12 @@ const LINE_MAX = 100;
 export function addRunFailures(run: Command): void {
   const failures = run
     .command('failures')
-    .description('list the jobs that failed or were missed, with the reason: what still fails first, then rare jobs')
-    .option('--since <time>', 'so far back: 24h, 18:00 (in the zone of the cluster), or RFC 3339', '24h')
-    .option('--label <name=value>', 'only jobs with this metadata (repeatable)', collect)
-    .option('--limit <n>', 'at most so many jobs (1 to 500)', '100')
+    .description(
+      'list jobs with failed or missed runs and the reasons; jobs that are still failing come first, then infrequent ones',
+    )
+    .option('--since <time>', 'start of the period: 24h, 18:00 (cluster time zone) or RFC 3339', '24h')
+    .option('--label <name=value>', 'filter by label (repeatable)', collect)
+    .option('--limit <n>', 'maximum number of jobs, 1 to 500', '100')
     .addHelpText('after', '\nExample:\n  carillon run failures --since 18:00');
   asks<FailuresFlags>(
     failures,

@@ -38,19 +38,19 @@ const LIMIT = '20';
 export function addRunList(run: Command): void {
   const list = run
     .command('list')
-    .description('list the runs of all jobs: those that wait or run, then those that have ended, newest first')
-    .option('--active', 'only those that wait or run')
-    .option('--delayed', 'only those that begin later, the next one first')
-    .option('--failed', 'only those that failed, on one node at least, or were missed')
+    .description('list the runs of all jobs: active runs first, then finished ones, newest first')
+    .option('--active', 'show only pending and running runs')
+    .option('--delayed', 'show only delayed runs, soonest first')
+    .option('--failed', 'show only runs that were missed or failed on at least one node')
     .option(
       '--since <time>',
-      'only those that are open or ended since then: 1h, 18:00 (in the zone of --job, else of the cluster), or RFC 3339',
+      'only runs that are active or finished since: 1h, 18:00 (time zone of --job, or of the cluster) or RFC 3339',
     )
-    .option('--job <name>', 'only those of this job')
-    .option('--node <name>', 'only those that this node was given')
-    .option('--key <key>', 'only those with this key, also if they begin later')
-    .option('--label <name=value>', 'only those of jobs with this metadata (repeatable)', collect)
-    .option('--limit <n>', `at most so many (default: ${LIMIT})`)
+    .option('--job <name>', 'filter by job')
+    .option('--node <name>', 'filter by node')
+    .option('--key <key>', 'filter by deduplication key, including delayed runs')
+    .option('--label <name=value>', 'filter by job label (repeatable)', collect)
+    .option('--limit <n>', `maximum number of runs (default: ${LIMIT})`)
     .addHelpText('after', '\nExamples:\n  carillon run list --active\n  carillon run list --failed --since 1h');
   acts<ListFlags>(list, async (session, flags) => {
     const { ask, isJson, print } = session;

@@ -12,17 +12,14 @@ interface ManyFlags extends ClientFlags {
 export function addRunMany(job: Command): void {
   const many = job
     .command('run-many')
-    .description('begin up to 10,000 runs of a job, one for each line, and print their ids')
-    .argument('<name>', 'name of the job')
+    .description('enqueue up to 10,000 runs of a job, one per input line, and print their IDs')
+    .argument('<name>', 'job name')
     .argument(
       '[file]',
-      'JSON objects such as {"payload": "a", "delay": "10m"}, one in a line or in a list; default: stdin',
+      'JSON objects such as {"payload": "a", "delay": "10m"}, one per line or as an array (default: standard input)',
     )
-    .option('--wait', 'wait until all have ended; the exit code is 1 if one has not succeeded')
-    .option(
-      '--request-id <id>',
-      'a repeat of the command under this id begins no further runs, for ten minutes at least',
-    )
+    .option('--wait', 'wait for all runs to finish; exit with status 1 unless all succeed')
+    .option('--request-id <id>', 'idempotency key: a repeat within at least ten minutes starts no new runs')
     .addHelpText('after', '\nExample:\n  carillon job run-many remind customers.jsonl --wait');
   acts<ManyFlags>(many, (session, flags, name, file = '-') => runMany(session, flags, { name, file }));
 }

@@ -11,8 +11,8 @@ import { table, when } from './output.ts';
 export function addRunShow(run: Command): void {
   const show = run
     .command('show')
-    .description('show a run: its attempts, how far they are, and its result')
-    .argument('<run>', 'id of the run, as carillon run list shows it');
+    .description('show a run with its attempts, progress and result')
+    .argument('<run>', 'run ID, as shown by carillon run list');
   acts(show, async (session, _flags, id = '') => {
     const reply = await session.ask({ operation: 'run-get', id });
     session.print(

@@ -19,10 +19,12 @@ export function addRunStop(run: Command): void {
   const stop = run
     .command('stop')
     .alias('cancel')
-    .description('end runs: what runs gets TERM, and KILL after the grace of its job; what waits never begins')
-    .argument('[run...]', 'ids of the runs, as carillon run list shows them')
-    .option('--key <key>', 'those with this key, in place of ids, also if they begin later')
-    .option('--job <name>', 'with --key: only those of this job');
+    .description(
+      "cancel runs: running ones get SIGTERM, then SIGKILL after the job's grace period; waiting ones never start",
+    )
+    .argument('[run...]', 'run IDs, as shown by carillon run list')
+    .option('--key <key>', 'cancel the runs with this deduplication key, including delayed ones')
+    .option('--job <name>', 'with --key: only runs of this job');
   acts<StopFlags>(stop, async (session, { key, job }, ...ids) => {
     if ((key === undefined) === (ids.length === 0))
       throw new CodedError('invalid', 'say which runs are meant: give ids or --key');
@@ -51,9 +53,9 @@ interface JobStopFlags extends ClientFlags {
 export function addJobStop(job: Command): void {
   const stop = job
     .command('stop')
-    .description('end all runs of jobs but delayed ones, which begin all the same')
-    .argument('<name...>', 'names of the jobs')
-    .option('--delayed', 'withdraw delayed runs too');
+    .description('cancel all pending and running runs of the given jobs')
+    .argument('<name...>', 'job names')
+    .option('--delayed', 'also cancel delayed runs');
   acts<JobStopFlags>(stop, async (session, { delayed = false }, ...names) => {
     let exitCode = 0;
     const ofNames = await forEach(session, names, async (name) => {

@@ -19,10 +19,10 @@ export const STOP_WAIT = '25s';
 export function addRunWait(run: Command): void {
   const wait = run
     .command('wait')
-    .description('wait for the end of a run, print its output and end with its exit code, as job run does')
-    .argument('<run>', 'id of the run, as carillon run list shows it')
-    .option('--batch', 'the id is that of a batch: wait for all its runs, as job run-many --wait does')
-    .option('--timeout <duration>', 'how long to wait; the run goes on after that', RUN_TIMEOUT);
+    .description('wait for a run to finish, print its output and exit with its exit code')
+    .argument('<run>', 'run ID, as shown by carillon run list')
+    .option('--batch', 'treat the ID as a batch ID from job run-many, and wait for all its runs')
+    .option('--timeout <duration>', 'how long to wait; the run continues after the timeout', RUN_TIMEOUT);
   type Flags = ClientFlags & { readonly timeout: string; readonly batch?: boolean };
   acts<Flags>(wait, async (session, { timeout, batch = false }, id) => {
     readTimeout(timeout);

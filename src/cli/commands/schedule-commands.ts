@@ -14,15 +14,15 @@ interface PreviewFlags extends ClientFlags {
 }
 
 export function scheduleCommands(): Command {
-  const schedule = clientGroup('schedule', 'see what a schedule means');
+  const schedule = clientGroup('schedule', 'explain and preview schedules');
   const preview = schedule
     .command('preview')
-    .description('say in words when a schedule fires, and list its next times')
-    .argument('<text|job>', "a schedule such as '30 2 * * 1-5', or the name of a job")
-    .option('--timezone <zone>', "zone to read it in; default: that of the job, else the cluster's")
-    .addOption(new Option('--tz <zone>', 'the same').hideHelp().conflicts('timezone'))
-    .option('--from <time>', 'list the times after this one (RFC 3339); default: now')
-    .option('--count <n>', 'so many times (1 to 100; default 5)')
+    .description('describe a schedule in words and list its next times')
+    .argument('<text|job>', "a schedule such as '30 2 * * 1-5', or a job name")
+    .option('--timezone <zone>', "time zone (default: the job's, or else the cluster's)")
+    .addOption(new Option('--tz <zone>', 'alias for --timezone').hideHelp().conflicts('timezone'))
+    .option('--from <time>', 'list times after this one, in RFC 3339 (default: now)')
+    .option('--count <n>', 'number of times to list, 1 to 100 (default: 5)')
     .addHelpText(
       'after',
       "\nExample:\n  carillon schedule preview '30 2 * * *' --timezone Europe/Berlin --from 2027-03-26T12:00:00Z",

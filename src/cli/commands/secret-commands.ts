@@ -13,12 +13,12 @@ interface SetFlags extends ClientFlags {
 }
 
 export function secretCommands(): Command {
-  const secret = clientGroup('secret', 'passwords and tokens for jobs, which name them by secret:NAME');
+  const secret = clientGroup('secret', 'manage secrets, which jobs refer to as secret:NAME');
   acts<SetFlags>(
     secret
       .command('set')
-      .description('make a secret, or change its value, which is read from standard input')
-      .argument('<name>', 'such as db-password')
+      .description('create or update a secret, reading its value from standard input')
+      .argument('<name>', 'secret name, such as db-password')
       .option('--file <file>', 'read the value from this file')
       .addHelpText('after', '\nExample:\n  printf %s "$PASSWORD" | carillon secret set db-password'),
     async ({ ask, isJson, print }, { file }, name = '') => {
@@ -36,20 +36,20 @@ export function secretCommands(): Command {
     },
   );
   asks(
-    secret.command('list').description('show names and dates; nothing shows a value'),
+    secret.command('list').description('list secrets; values are never shown'),
     () => ({ operation: 'secrets' }),
     listText,
   );
   asks(
     secret
       .command('delete')
-      .description('delete secrets; runs of jobs that name one fail from then on')
-      .argument('<name...>', 'names of secrets'),
+      .description('delete secrets; jobs that refer to them will fail')
+      .argument('<name...>', 'secret names'),
     (_flags, name) => ({ operation: 'secret-delete', name }),
     (_reply, _session, name) => `${name} is deleted\n`,
   );
   asks(
-    secret.command('rekey').description('encrypt all secrets with the present cluster key, after it has been changed'),
+    secret.command('rekey').description('re-encrypt all secrets with the current cluster key after a key rotation'),
     () => ({ operation: 'secret-rekey' }),
     (reply) => `${counted(Number(parseReply(reply)['rekeyed']), 'secret')} had an earlier key\n`,
   );

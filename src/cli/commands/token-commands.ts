@@ -19,25 +19,21 @@ interface CreateFlags extends ClientFlags {
 const ROLE_LINES = Object.entries(ROLES).map(([role, meaning]) => `  ${role.padEnd(9)} ${meaning}`);
 
 export function tokenCommands(): Command {
-  const token = clientGroup('token', 'make, list and revoke the tokens by which clients prove what they may do');
+  const token = clientGroup('token', 'create, list and revoke API tokens');
   const create = token
     .command('create')
-    .description('make a token and print it, this once')
-    .argument('<name>', 'name of the token, such as that of the program which is to use it')
-    .requiredOption('--role <role>', `what it may do: ${Object.keys(ROLES).join(', ')}`)
-    .option('--jobs <pattern>', 'only jobs with such names, such as "backup-*"; repeatable', collect)
-    .option('--label <name=value>', 'only jobs with this label in their metadata; repeatable', collect)
-    .option(
-      '--nodes <tag=value>',
-      'only jobs that ask for nodes with this tag, and only such nodes; repeatable',
-      collect,
-    )
-    .option('--su <user>', 'what su of its jobs may say, beside nothing; repeatable', collect)
-    .option('--secrets <pattern>', 'secrets that its jobs may name, such as "db-*"; repeatable', collect)
-    .option('--expires <time>', 'such as 90d, 12h or 2027-12-24T18:00:00Z; default: it works until it is revoked')
+    .description('create a token and print it; it cannot be shown again')
+    .argument('<name>', 'token name, such as the application that will use it')
+    .requiredOption('--role <role>', `the token's role: ${Object.keys(ROLES).join(', ')}`)
+    .option('--jobs <pattern>', 'restrict to jobs whose names match, such as "backup-*" (repeatable)', collect)
+    .option('--label <name=value>', 'restrict to jobs with this label (repeatable)', collect)
+    .option('--nodes <tag=value>', 'restrict to nodes with this tag and to jobs that target them (repeatable)', collect)
+    .option('--su <user>', 'allow its jobs to run as this user with su (repeatable)', collect)
+    .option('--secrets <pattern>', 'allow its jobs to use matching secrets, such as "db-*" (repeatable)', collect)
+    .option('--expires <time>', 'expiry, such as 90d, 12h or 2027-12-24T18:00:00Z (default: never)')
     .addHelpText(
       'after',
-      `\nRoles, each with all that those before it may do:\n${ROLE_LINES.join('\n')}\n\nExample:\n  carillon token create deploy --role operator --label team=db --expires 90d`,
+      `\nRoles (each includes the permissions of those above it):\n${ROLE_LINES.join('\n')}\n\nExample:\n  carillon token create deploy --role operator --label team=db --expires 90d`,
     );
   acts<CreateFlags>(create, async ({ ask, print, note, isJson }, flags, name = '') => {
     const { role, jobs, label, nodes, su, secrets, expires } = flags;
@@ -51,12 +47,9 @@ export function tokenCommands(): Command {
     note('keep the token: nobody can show it again; clients take it from the variable CARILLON_TOKEN');
     return 0;
   });
-  asks(token.command('list').description('show all tokens by name, and what each may do'), () => LIST, tokensText);
+  asks(token.command('list').description('list tokens and their permissions'), () => LIST, tokensText);
   asks(
-    token
-      .command('revoke')
-      .description('end tokens: they stop working on every server')
-      .argument('<name...>', 'names of the tokens'),
+    token.command('revoke').description('revoke tokens on all servers').argument('<name...>', 'token names'),
     (_flags, name) => ({ operation: 'token-revoke', ...(name === undefined ? {} : { name }) }),
     (_reply, _session, name) => `token ${name} is revoked\n`,
   );
@@ -66,7 +59,7 @@ export function tokenCommands(): Command {
 const LIST = { operation: 'token-list' } as const;
 
 export function whoamiCommand(): Command {
-  const whoami = clientGroup('whoami', 'show as whom the server knows you, and what you may do');
+  const whoami = clientGroup('whoami', 'show your identity and permissions');
   asks(
     whoami,
     () => ({ operation: 'whoami' }),

@@ -15,7 +15,7 @@ import { describeSearch, describeUp } from './start-lines.ts';
 export function devCommand(version: string): Command {
   return nodeCommand(
     'dev',
-    'start one node with everything in it; it needs no NATS, but starts a nats-server if one is installed',
+    'start a single-node cluster; NATS is optional, and nats-server is started if installed',
     '$ carillon dev --data-dir ./data --tag my_role=web',
     async (loaded, load, options) => {
       const [{ startDevNode }, { describeStart, ownCommand, putSampleJob }] = await Promise.all([
@@ -29,13 +29,13 @@ export function devCommand(version: string): Command {
       showStart(describeStart(loaded.settings, node, hasSample, ownCommand()));
       await node.ended;
     },
-  ).option('--sample', 'put a job that fires every second, to have something to look at');
+  ).option('--sample', 'create a sample job that runs every second');
 }
 
 export function serverCommand(version: string): Command {
   return nodeCommand(
     'server',
-    'start a server: it votes, keeps the state, answers clients, and can execute as well',
+    'start a server, which takes part in consensus, stores the state, serves clients and can run jobs',
     '$ carillon cluster key carillon.key                             # once; copy it to all machines\n' +
       '  $ carillon server --join s1 --cluster-key-file carillon.key     # the same on s1, s2 and s3',
     async (loaded, load) => {
@@ -52,7 +52,7 @@ export function serverCommand(version: string): Command {
 export function agentCommand(version: string): Command {
   return nodeCommand(
     'agent',
-    'start an agent: it executes what the servers assign to it',
+    'start an agent, which runs the jobs that the servers assign to it',
     '$ carillon agent --join s1 --cluster-key-file carillon.key --tag my_role=web',
     async (loaded, load) => {
       const { startAgentNode } = await import('./agent-node.ts');

@@ -30,7 +30,7 @@ export function addSettingOptions(command: Command, node: NodeCommand): Command 
     if (row.isRepeatable) option.argParser((value: string, before: string[] | undefined) => [...(before ?? []), value]);
     command.addOption(option);
   }
-  return command.option('--config <FILE>', 'settings file, JSON with the names above as keys (CARILLON_CONFIG)');
+  return command.option('--config <FILE>', 'JSON settings file, with the flag names above as keys (CARILLON_CONFIG)');
 }
 
 /** Loads the settings and the files they refer to. Throws `settings` with all errors. */

@@ -9,9 +9,9 @@ export const BACKUP_SETTINGS = {
     placeholder: 'DIR',
     standards: served(''),
     allowed: 'a directory, or s3://BUCKET/PREFIX',
-    help: 'where the leader keeps backups of the cluster: a directory, or s3://BUCKET/PREFIX; the same on all servers',
+    help: 'where the leader stores scheduled backups: a directory or s3://BUCKET/PREFIX; use the same value on all servers',
     meaning:
-      'where the leader keeps [backups](../backup.md) of the cluster: a directory that all servers share, or `s3://BUCKET/PREFIX`; the same on all servers',
+      'where the leader stores scheduled [backups](../backup.md): a directory that all servers share, or `s3://BUCKET/PREFIX`. Use the same value on all servers',
     read: readPlace,
   },
   'backup-every': {
@@ -19,9 +19,9 @@ export const BACKUP_SETTINGS = {
     placeholder: 'DURATION',
     standards: served('24h'),
     allowed: 'a duration such as 24h, 1m to 8760h',
-    help: 'how often it makes one, counted from midnight UTC',
+    help: 'interval between backups, aligned to midnight UTC',
     meaning:
-      'how often the leader makes a backup, counted from midnight UTC; the first one at once, and none before the cluster has had a job. One that takes more than 6 hours has failed',
+      'interval between backups, aligned to midnight UTC. The first is taken as soon as the cluster has had a job. A backup fails if it takes more than 6 hours',
     read: duration(60_000, 8760 * 3_600_000),
   },
   'backup-keep': {
@@ -29,7 +29,7 @@ export const BACKUP_SETTINGS = {
     placeholder: 'N',
     standards: served('14'),
     allowed: '1 to 10000',
-    help: 'how many backups are kept; older ones are removed',
+    help: 'number of backups to keep; older ones are deleted',
     read: integer(1, 10_000),
   },
 } as const satisfies Record<string, Row>;

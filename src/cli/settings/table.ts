@@ -19,7 +19,7 @@ export interface HttpAddress {
 /** Most jobs wait for I/O rather than for a CPU. */
 export const SLOTS_PER_PROCESSOR = 16;
 
-/** Markers for computed defaults, shown as they are in the help. */
+/** Markers for computed defaults, shown in the help. The tests of released settings compare their text. */
 export const PROCESSORS = `${SLOTS_PER_PROCESSOR} × processors`;
 export const HOST_NAME = 'the short host name';
 export const DATA_DIRECTORY = '/var/lib/carillon, or ~/.local/state/carillon for other users than root';
@@ -33,7 +33,7 @@ export const SETTINGS = {
     allowed: 'lower-case letters, digits, _ and -; at most 63',
     help: 'name of this node',
     meaning:
-      'name of this node; a data directory keeps the name that it was made with. The short host name must be such a name, else this setting is required',
+      'name of this node. A data directory keeps the name it was created with. Required if the short host name is not a valid node name',
     read: readName,
   },
   cluster: {
@@ -41,8 +41,8 @@ export const SETTINGS = {
     placeholder: 'NAME',
     standards: { dev: 'dev', server: 'carillon', agent: 'carillon' },
     allowed: 'lower-case letters, digits, _ and -; at most 63',
-    help: 'name of the cluster',
-    meaning: 'name of the cluster; stands in the NATS subjects',
+    help: 'cluster name',
+    meaning: 'cluster name, used in NATS subjects',
     read: readName,
   },
   'http-addr': {
@@ -52,9 +52,9 @@ export const SETTINGS = {
     joined: '0.0.0.0:8080',
     allowed:
       'host:port, :port for all addresses, port 0 for a free one; other hosts than loopback need --join, --api-token-file or --insecure-no-auth',
-    help: 'where HTTP listens; an agent shows only probes and metrics there',
+    help: 'HTTP listen address; agents serve only probes and metrics',
     meaning:
-      'where HTTP listens; an agent shows `/livez`, `/readyz` and `/metrics` there and nothing else. `localhost` is `127.0.0.1`. Servers with `join` listen on all addresses',
+      'HTTP listen address. Agents serve only `/livez`, `/readyz` and `/metrics`. `localhost` means `127.0.0.1`. Servers with `join` listen on all interfaces by default',
     read: readAddress,
     none: null,
   },
@@ -63,9 +63,9 @@ export const SETTINGS = {
     placeholder: 'HOST:PORT',
     standards: everywhere(''),
     allowed: 'host:port, for a node with HTTP',
-    help: 'where others reach its HTTP, as members show it; without it where it listens, by host name if on all addresses',
+    help: 'HTTP address to advertise in the member list; defaults to the listen address, or the host name if listening on all interfaces',
     meaning:
-      'where others reach its HTTP: the `address` that `carillon cluster members` shows. Without it the address where HTTP listens, with the real port; for all addresses (`0.0.0.0`, `[::]`) the host name, with `join` the address by which others reach this machine',
+      'HTTP address to advertise, shown as `address` by `carillon cluster members`. Defaults to the listen address with the actual port. A wildcard (`0.0.0.0`, `[::]`) is replaced by the host name or, with `join`, by the address at which other nodes reach this machine',
     read: readReachableAddress,
     none: null,
   },
@@ -75,9 +75,9 @@ export const SETTINGS = {
     { dev: '', server: DATA_DIRECTORY, agent: DATA_DIRECTORY },
     {
       allowed: 'a directory that can be made and written',
-      help: 'where log, state and results lie; dev makes a temporary one without it',
+      help: 'directory for the log, state and results; dev uses a temporary one by default',
       meaning:
-        'where log, state and results lie; without it `dev` has a temporary one, which is removed at the stop. Services of systemd with a `StateDirectory` take that one',
+        'directory for the log, state and results. By default `dev` uses a temporary one and removes it on exit. A systemd service uses its `StateDirectory`, if set',
     },
   ),
   tag: {
@@ -86,9 +86,9 @@ export const SETTINGS = {
     standards: everywhere(''),
     allowed: 'key=value, any number of times',
     isRepeatable: true,
-    help: 'tag of this node, repeatable',
+    help: 'node tag (repeatable)',
     meaning:
-      'tags of this node, beside its own `server` and `version`; in the variable separated by commas, in the file an object or a list',
+      'node tags, in addition to the built-in `server` and `version`; comma-separated in the environment variable, an object or a list in the settings file',
     read: readTags,
   },
   slots: {
@@ -96,7 +96,7 @@ export const SETTINGS = {
     placeholder: 'N',
     standards: everywhere(PROCESSORS),
     allowed: '0 to 10000',
-    help: 'executions at a time on this node; 0 keeps work off it',
+    help: 'maximum number of concurrent executions on this node; 0 runs no jobs',
     read: integer(0, 10_000),
   },
   'bootstrap-expect': {
@@ -105,47 +105,47 @@ export const SETTINGS = {
     standards: { server: '' },
     joined: '3',
     allowed: '1 to 7',
-    help: 'how many fresh servers form the cluster, this one among them; ignored once there is one',
+    help: 'number of servers that form a new cluster, including this one; ignored once the cluster exists',
     meaning:
-      'how many fresh servers form the cluster, this one among them; all of them say the same number. Ignored once the data directory has a cluster. Without it 3 with `join`, else a fresh server waits for a cluster to join',
+      'number of servers that form a new cluster, including this one; use the same value on all of them. Ignored once the data directory has a cluster. Defaults to 3 with `join`; otherwise a new server waits to be added to a cluster',
     read: integer(1, 7),
     none: null,
   },
   ...NATS_SETTINGS,
   'cluster-key-file': text('clusterKeyFile', 'FILE', clustered(''), {
     allowed: 'a file of at least 16 bytes, the same on all nodes',
-    help: 'file that holds the key by which nodes prove that they belong to the cluster',
+    help: 'file containing the cluster key, with which nodes authenticate each other',
     meaning:
-      'holds the key by which nodes prove to one another that they belong to the cluster; any bytes, a line end after them is not part of it. It also encrypts the secrets of jobs; `dev` has a key of its own for them, `secrets.key` in its data directory',
+      'file containing the cluster key, with which nodes authenticate each other. It may be any bytes; a trailing newline is ignored. The key also encrypts job secrets; `dev` uses `secrets.key` in its data directory for that',
   }),
   'other-cluster-key-file': text('otherClusterKeyFile', 'FILE', clustered(''), {
     allowed: 'a file of at least 16 bytes, with --cluster-key-file',
-    help: 'file that holds a second key, while the key of the cluster is changed',
+    help: 'file containing a second cluster key to accept during key rotation',
     meaning:
-      'holds a second key that counts beside the first while the key of the cluster is [changed](../secrets.md#change-the-cluster-key)',
+      'file containing a second cluster key to accept during [key rotation](../secrets.md#change-the-cluster-key)',
   }),
   'api-token-file': text('apiTokenFile', 'FILE', everywhere(''), {
     allowed: 'a file of at least 16 visible ASCII characters',
-    help: 'file that holds the token which clients need for HTTP',
+    help: 'file containing the API token that HTTP clients must send',
     meaning:
-      'holds the token that HTTP asks for; a line end after it is not part of it. Without it HTTP asks for none, with `join` for the one that `carillon cluster token` prints',
+      'file containing the API token that HTTP clients must send; a trailing newline is ignored. If unset, HTTP requires no token, except with `join`, where it requires the one that `carillon cluster token` prints',
   }),
   'http-tls-cert': text('httpTlsCert', 'FILE', everywhere(''), {
     allowed: 'a PEM file, with --http-tls-key',
-    help: 'certificate of this node for HTTPS',
+    help: 'TLS certificate; enables HTTPS',
     meaning:
-      'certificate of this node, followed by those between it and its authority; with it the node speaks HTTPS. The node reads both files again when they change',
+      'TLS certificate, followed by any intermediate certificates; enables HTTPS. The certificate and key are reloaded when their files change',
   }),
   'http-tls-key': text('httpTlsKey', 'FILE', everywhere(''), {
     allowed: 'a PEM file, with --http-tls-cert',
-    help: 'key of that certificate',
+    help: 'private key for --http-tls-cert',
   }),
   lease: {
     key: 'leaseMs',
     placeholder: 'DURATION',
     standards: clustered('5s'),
     allowed: 'a duration such as 5s, 2s to 10m, the same on all nodes',
-    help: 'a node starts nothing unless it heard the leader within it',
+    help: 'a node starts jobs only if it has heard from the leader within this time',
     read: duration(2_000, 600_000),
   },
   'lease-margin': {
@@ -153,8 +153,7 @@ export const SETTINGS = {
     placeholder: 'DURATION',
     standards: { server: '2s' },
     allowed: 'a duration such as 2s, 500ms to 10m, the same on all servers',
-    help: 'how much longer than the lease a silent node is waited for, before what runs there is lost',
-    meaning: 'how much longer than the lease a silent node is waited for, before what runs there is recorded as lost',
+    help: 'extra time after the lease before the attempts on an unreachable node are marked lost',
     read: duration(500, 600_000),
   },
   'remove-gone-after': {
@@ -162,9 +161,9 @@ export const SETTINGS = {
     placeholder: 'DURATION',
     standards: { server: '0s' },
     allowed: '0s for never, or a duration such as 1h, 5s to 720h, the same on all servers',
-    help: 'a server that is gone for so long is removed from the cluster, if at least 3 others vote and all are well; 0s: never',
+    help: 'remove a server that has been unreachable this long, if at least 3 other voters remain and all are healthy; 0s disables this',
     meaning:
-      'a server that is gone for so long is removed from the cluster, if at least 3 others vote and all are well; said in the log either way',
+      'remove a server that has been unreachable this long, if at least 3 other voters remain and all are healthy; the decision is logged either way',
     read: (text) => (duration(0, 0)(text) === 0 ? 0 : duration(5_000, 720 * 3_600_000)(text)),
   },
   'min-free-mib': {
@@ -172,9 +171,9 @@ export const SETTINGS = {
     placeholder: 'N',
     standards: everywhere('100'),
     allowed: '0 for no bound, to 100000000',
-    help: 'MiB that should be free on the disk of the data directory; with less, jobs are refused, with half, none run',
+    help: 'minimum free disk space for the data directory, in MiB; below it new jobs are rejected, below half of it no job starts',
     meaning:
-      'MiB that should be free on the disk of the data directory. With less new jobs and runs are refused, with half of it no work starts: see [a disk that fills up](../operations.md#a-disk-that-fills-up). Free inodes count too, 1,024 of them as 100 MiB, and servers that are down as full',
+      'minimum free disk space for the data directory, in MiB. Below it new jobs and runs are rejected, and below half of it no job starts: see [a disk that fills up](../operations.md#a-disk-that-fills-up). Free inodes are checked too (1,024 count as 100 MiB), and a server that is down counts as full',
     read: integer(0, 100_000_000),
   },
   ...TELEMETRY_SETTINGS,
@@ -183,34 +182,33 @@ export const SETTINGS = {
     placeholder: 'N',
     standards: served('2'),
     allowed: '1 or 2',
-    help: '1 keeps all actors on the main thread, for debugging',
-    meaning:
-      '2: clients and work on the main thread, consensus on one of its own; 1: all on the main thread, for debugging',
+    help: 'set to 1 to run everything on the main thread, for debugging',
+    meaning: '2 runs consensus on its own thread; 1 runs everything on the main thread, for debugging',
     read: integer(1, 2),
   },
   'functions-dir': text('functionsDir', 'DIR', everywhere(''), {
     allowed: 'a directory',
-    help: 'where modules of function jobs lie; without it there are none',
+    help: 'directory with the modules for function jobs; required to run them',
     meaning:
-      'where the modules of function jobs lie; without it such jobs fail here. A changed module counts from the next run on, but not the files that it imports: restart the node, or name a link here, and move it to a new folder with each version. For HTTPS they trust the authorities of Node.js and of the machine',
+      'directory with the modules for function jobs; without it, they fail on this node. A changed module takes effect on the next run, but the files it imports do not: restart the node, or use a symlink and point it to a new directory for each version. For HTTPS, functions trust the CAs of Node.js and of the system',
   }),
   'executors-dir': text('executorsDir', 'DIR', everywhere(''), {
     allowed: 'a directory',
-    help: 'where programs are described that do the work of jobs, as executors of your own',
-    meaning: 'where manifests of [executors of your own](../executors.md) lie; the node reads them when it starts',
+    help: 'directory with the manifests of custom executors',
+    meaning: 'directory with the manifests of [custom executors](../executors.md), read at start-up',
   }),
   'inherit-env': flag('inheritEnv', everywhere('false'), {
-    help: 'give shell and function jobs the whole environment of the node',
-    meaning: 'gives shell and function jobs the whole environment of the node, with all `CARILLON_` variables',
+    help: "pass the node's entire environment to shell and function jobs",
+    meaning: "pass the node's entire environment to shell and function jobs, including all `CARILLON_` variables",
   }),
   'job-nice': {
     key: 'jobNice',
     placeholder: 'N',
     standards: everywhere('0'),
     allowed: '0 to 19',
-    help: 'niceness of shell and function jobs: with more than 0 they leave processors to the other work of the machine',
+    help: 'niceness of shell and function jobs; higher values give them lower CPU priority',
     meaning:
-      'niceness of shell and function jobs; with more than 0 they leave processors to the other work of the machine. The node itself runs at -10 where it may, as root or with `CAP_SYS_NICE`, so that no job keeps it from its beat',
+      'niceness of shell and function jobs; higher values give them lower CPU priority. The node itself runs at -10 if permitted (as root or with `CAP_SYS_NICE`), so that jobs cannot delay its heartbeats',
     read: integer(0, 19),
   },
   'log-level': {
@@ -219,8 +217,8 @@ export const SETTINGS = {
     standards: everywhere('info'),
     allowed: LOG_LEVELS.join(', '),
     isLive: true,
-    help: 'least level of log lines',
-    meaning: 'least level of log lines. They go to stderr, and a node waits for whoever reads them there',
+    help: 'minimum log level',
+    meaning: 'minimum log level. Logs go to stderr; a slow reader blocks the node',
     read: oneOf(LOG_LEVELS),
   },
   'default-zone': {
@@ -228,7 +226,7 @@ export const SETTINGS = {
     placeholder: 'ZONE',
     standards: served('UTC'),
     allowed: 'an IANA time zone',
-    help: 'zone of jobs that name none; of a new cluster',
+    help: 'default time zone for jobs; applies only when the cluster is created',
     read: (text, zones) => (unknownZone(zones, text) === undefined ? text : undefined),
     why: (text, zones) => unknownZone(zones, text),
   },
@@ -237,7 +235,7 @@ export const SETTINGS = {
     placeholder: 'N',
     standards: served('all'),
     allowed: 'all, or 1 to 1000',
-    help: 'nodes for a job that does not say; of a new cluster',
+    help: 'default number of nodes that a job runs on; applies only when the cluster is created',
     read: (text) => oneOf(['all'])(text) ?? integer(1, 1_000)(text),
   },
   'keep-fires': {
@@ -245,7 +243,7 @@ export const SETTINGS = {
     placeholder: 'DURATION',
     standards: served('9600h'),
     allowed: 'a duration such as 9600h, at least 1h',
-    help: 'how long outcomes of nominal times are kept (9600h are 400 days); of a new cluster',
+    help: 'retention of schedule outcomes (9600h is 400 days); applies only when the cluster is created',
     read: duration(3_600_000, Number.MAX_SAFE_INTEGER),
   },
   'drain-timeout': {
@@ -253,29 +251,29 @@ export const SETTINGS = {
     placeholder: 'DURATION',
     standards: everywhere('10s'),
     allowed: 'a duration such as 10s, at most 3h',
-    help: 'how long running work may go on after the first signal',
-    meaning: 'how long running work may go on after the first signal; the second signal stops at once',
+    help: 'how long a graceful shutdown waits for running jobs',
+    meaning: 'how long a graceful shutdown waits for running jobs; a second signal stops the node immediately',
     read: duration(0, 10_800_000),
   },
   'survive-restarts': flag('surviveRestarts', clustered('false'), {
-    help: 'shell jobs go on while this node is started again, after SIGTERM or a crash',
+    help: 'keep shell jobs running while this node restarts after SIGTERM or a crash',
     meaning:
-      'shell jobs go on while the node is started again within `restart-timeout`, after SIGTERM or a crash. See [jobs that outlive a restart](../operations.md#jobs-that-outlive-a-restart)',
+      'keep shell jobs running after SIGTERM or a crash, provided the node restarts within `restart-timeout`. See [jobs that outlive a restart](../operations.md#jobs-that-outlive-a-restart)',
   }),
   'restart-timeout': {
     key: 'restartMs',
     placeholder: 'DURATION',
     standards: clustered('5m'),
     allowed: 'a duration such as 5m, 1s to 1d',
-    help: 'with --survive-restarts: how long shell jobs go on without their node',
+    help: 'with --survive-restarts: how long shell jobs keep running without their node',
     meaning:
-      'with `survive-restarts`: how long shell jobs go on without their node. Then they are ended, and `lost` after a minute at the earliest',
+      'with `survive-restarts`: how long shell jobs keep running without their node. They are then terminated, and marked `lost` after at least a minute',
     read: duration(1_000, 86_400_000),
   },
   'insecure-no-auth': flag('insecureNoAuth', everywhere('false'), {
-    help: 'listen on, and use a NATS on, other addresses than loopback without token, credentials and cluster key',
+    help: 'allow non-loopback HTTP and NATS addresses without a token, credentials or cluster key',
     meaning:
-      'lets HTTP listen on other addresses than loopback without a token, also with `join`, and lets the node use a NATS elsewhere without credentials and cluster key',
+      'allow HTTP on non-loopback addresses without a token (even with `join`), and a remote NATS without credentials or a cluster key',
   }),
   ...BACKUP_SETTINGS,
   ...MESSAGE_SETTINGS,

@@ -8,7 +8,7 @@ export const TELEMETRY_SETTINGS = {
     placeholder: 'N',
     standards: served('0'),
     allowed: '0 to 10000',
-    help: 'jobs that /metrics shows one by one, the first by name; each costs Prometheus three series',
+    help: 'maximum number of jobs with per-job metrics, in name order; each adds three Prometheus series',
     read: integer(0, 10_000),
   },
   'statsd-addr': {
@@ -16,9 +16,9 @@ export const TELEMETRY_SETTINGS = {
     placeholder: 'HOST:PORT',
     standards: everywhere(''),
     allowed: 'host:port of a StatsD server',
-    help: 'where metrics go by UDP every 10 s, for StatsD',
+    help: 'StatsD server to send metrics to, over UDP every 10 s',
     meaning:
-      'where metrics go by UDP every 10 s, as `carillon.<node>.<metric>.<labels>`. `/metrics` shows the same, whatever this says',
+      'StatsD server to send metrics to, over UDP every 10 s, as `carillon.<node>.<metric>.<labels>`. Does not affect `/metrics`',
     read: readReachableAddress,
     none: null,
   },
@@ -27,8 +27,9 @@ export const TELEMETRY_SETTINGS = {
     placeholder: 'HOST:PORT',
     standards: everywhere(''),
     allowed: 'host:port of a Datadog agent',
-    help: 'where metrics go by UDP every 10 s, for Datadog',
-    meaning: 'where metrics go by UDP every 10 s, as `carillon.<metric>` with the node and all labels as tags',
+    help: 'Datadog agent to send metrics to, over UDP every 10 s',
+    meaning:
+      'Datadog agent to send metrics to, over UDP every 10 s, as `carillon.<metric>` with the node and all labels as tags',
     read: readReachableAddress,
     none: null,
   },
@@ -38,23 +39,24 @@ export const TELEMETRY_SETTINGS = {
     standards: everywhere(''),
     allowed: 'key:value, any number of times; without blanks, | and #',
     isRepeatable: true,
-    help: 'tag of all metrics for Datadog, repeatable',
-    meaning: 'tags of all metrics for Datadog; in the variable separated by commas, in the file a list',
+    help: 'tag to add to all Datadog metrics (repeatable)',
+    meaning:
+      'tags to add to all Datadog metrics; comma-separated in the environment variable, a list in the settings file',
     read: readDatadogTags,
   },
   'dkron-metrics': flag('dkronMetrics', everywhere('false'), {
-    help: 'show and send metrics by the names of Dkron as well, for dashboards that exist',
+    help: 'also export metrics under their Dkron names, for existing dashboards',
     meaning:
-      'adds metrics by the names of Dkron, for dashboards that exist: `dkron_job_executions_succeeded_total` and `…_failed_total` on `/metrics`, for as many jobs as `job-metrics` says; `dkron.grpc.execution_done`, `set_job`, `get_job` and `delete_job` for StatsD',
+      'also export metrics under their Dkron names, for existing dashboards: `dkron_job_executions_succeeded_total` and `…_failed_total` on `/metrics`, for up to `job-metrics` jobs; `dkron.grpc.execution_done`, `set_job`, `get_job` and `delete_job` for StatsD',
   }),
   'otel-endpoint': {
     key: 'otelEndpoint',
     placeholder: 'URL',
     standards: everywhere(''),
     allowed: 'an address that begins with http:// or https://, such as http://127.0.0.1:4318',
-    help: 'where traces of runs go, by OpenTelemetry (OTLP over HTTP)',
+    help: 'OpenTelemetry collector for run traces (OTLP over HTTP)',
     meaning:
-      'where traces of runs go, by OTLP over HTTP; the same on all nodes. Without it `OTEL_EXPORTER_OTLP_ENDPOINT` counts. See [traces](../operations.md#traces). `OTEL_EXPORTER_OTLP_HEADERS`, `OTEL_SERVICE_NAME`, `OTEL_RESOURCE_ATTRIBUTES` and `OTEL_SDK_DISABLED` count too. While the collector is away, traces wait; after a change of the leader some may come twice, with the same ids',
+      'OpenTelemetry collector for run traces (OTLP over HTTP); use the same value on all nodes. Defaults to `OTEL_EXPORTER_OTLP_ENDPOINT`. See [traces](../operations.md#traces). `OTEL_EXPORTER_OTLP_HEADERS`, `OTEL_SERVICE_NAME`, `OTEL_RESOURCE_ATTRIBUTES` and `OTEL_SDK_DISABLED` also apply. Traces are held while the collector is unreachable; after a leader change some may be sent twice, with the same IDs',
     read: readWebAddress,
     alias: 'OTEL_EXPORTER_OTLP_ENDPOINT',
   },
