@@ -15,7 +15,7 @@ export const SECRET_BYTES_MIN = 16;
 
 export function readToken(bytes: Uint8Array): Reading<string> {
   const token = (textOf(bytes) ?? '\0').trim();
-  if (!/^[\x21-\x7e]*$/.test(token)) return 'holds other characters than visible ASCII, which no header can carry';
+  if (!/^[\x21-\x7e]*$/.test(token)) return 'must contain only visible ASCII characters';
   return token.length < SECRET_BYTES_MIN ? tooShort(token.length) : { value: token };
 }
 
@@ -40,7 +40,7 @@ export function readCredentials(bytes: Uint8Array): Reading<Uint8Array> {
   const isComplete = text.includes('-----BEGIN NATS USER JWT-----') && text.includes('-----BEGIN USER NKEY SEED-----');
   return isComplete
     ? { value: new TextEncoder().encode(text) }
-    : 'is no credentials file of NATS: it lacks its JWT or its seed';
+    : 'is not a NATS credentials file: the JWT or the seed is missing';
 }
 
 export function readPem(bytes: Uint8Array): Reading<string> {
@@ -52,7 +52,7 @@ export function readPem(bytes: Uint8Array): Reading<string> {
 }
 
 function tooShort(length: number): string {
-  return `holds ${length} bytes, which can be guessed: make one with openssl rand -hex 32`;
+  return `has only ${length} bytes and could be guessed: generate one with openssl rand -hex 32`;
 }
 
 /** Returns undefined if the bytes are not text. The decoding error would reveal part of a secret. */

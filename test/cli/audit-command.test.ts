@@ -83,7 +83,7 @@ test('a version is named by its number, and an unknown one is refused with those
   const restored = await cli(['job', 'restore-version', 'backup', version]);
 
   assert.equal(wrong.code, 125);
-  assert.match(wrong.error, /version latest: write a whole number/);
+  assert.match(wrong.error, /version latest: must be a whole number/);
   assert.match(unknown.error, new RegExp(`job 'backup' has no version '1'; there are: ${version}`));
   assert.equal(restored.out, `job backup is as it was in version ${version}\n`);
 });

@@ -18,7 +18,7 @@ test('the key of a cluster is for its owner only, and never takes the place of a
   assert.equal((await stat(file)).mode & 0o777, 0o600);
   assert.ok(!made.out.includes(key.trim()));
   assert.deepEqual([again.code, await readFile(file, 'utf8')], [125, key]);
-  assert.match(again.error, /key is there already/);
+  assert.match(again.error, /key already exists/);
   assert.deepEqual([nowhere.code, /cannot be written/.test(nowhere.error)], [125, true]);
 });
 

@@ -21,7 +21,7 @@ test('a server that has only just been started is waited for before it is added'
 
   const { code, error } = await cli(['cluster', 'add', 's4']);
 
-  assert.match(error, /^s4 is not heard yet: waits 20 s for its start\n/);
+  assert.match(error, /^s4 has not been discovered yet: waiting up to 20 s for it to start\n/);
   assert.equal(code, 0);
   assert.ok(backend.membershipRequests.some(({ type }) => type === 'configure'));
 });

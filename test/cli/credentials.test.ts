@@ -38,7 +38,7 @@ for (const [what, env] of [
 
     assert.deepEqual([code, out], [125, '']);
     assert.match(error, new RegExp(`asks for its API token, and got ${what}: `));
-    assert.match(error, /--token-file, or set CARILLON_TOKEN/);
+    assert.match(error, /--token-file or CARILLON_TOKEN/);
     assert.doesNotMatch(error, /another-token|\n {4}at /);
   });
 }
@@ -110,7 +110,7 @@ test('what answers health in other words is no Carillon', async () => {
   const { code, error } = await carillon(['health', '--url', `http://127.0.0.1:${port}`]);
 
   assert.equal(code, 125);
-  assert.match(error, /says nothing of health \(status 200\): does --url lead to Carillon/);
+  assert.match(error, /is not a health report \(status 200\): does --url lead to Carillon/);
 });
 
 test('NATS takes user and password from the address, whatever token there is for HTTP', async () => {

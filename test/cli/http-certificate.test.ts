@@ -59,7 +59,7 @@ test('a broken file leaves the old certificate in use, and is told once', async 
 
   assert.deepEqual([certificate.pair.cert, used], [first, []]);
   assert.equal(lines.length, 1);
-  assert.match(lines[0] ?? '', /^HTTPS goes on with its old certificate: http-tls-cert: .*live\.crt" holds no cert/);
+  assert.match(lines[0] ?? '', /^HTTPS keeps its old certificate: http-tls-cert: .*live\.crt" contains no usable cert/);
 });
 
 test('the log warns each day before a certificate expires, and the metric counts the days', async () => {
@@ -80,7 +80,7 @@ test('the log warns each day before a certificate expires, and the metric counts
   assert.deepEqual(days, [2, 0.3, 0.3, -0.7]);
   assert.deepEqual(
     lines.map((line) => line.replace(/:.*/, '')),
-    ['the certificate of HTTPS expires soon', 'the certificate of HTTPS has expired, and clients refuse it'],
+    ['the HTTPS certificate expires soon', 'the HTTPS certificate has expired, and clients refuse it'],
   );
 });
 

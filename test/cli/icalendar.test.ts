@@ -147,7 +147,7 @@ test('the file is read however people have saved it, and what cannot be read is 
     );
 
   const wrong: readonly (readonly [string, RegExp])[] = [
-    [clean.replace('END:VCALENDAR', ''), /^the file is no iCalendar file: .*end/],
+    [clean.replace('END:VCALENDAR', ''), /^the file is not an iCalendar file: .*end/],
     [calendarOf('DTSTART:2026 | SUMMARY:Party'), /^the file: event 'Party': invalid date-time value/],
     [calendarOf('DTSTART;TZID=Mars/Base:20270101T080000 | DURATION:PT1H'), /there is no time zone 'Mars\/Base'/],
     [calendarOf('DTSTART:20270101T080000 | DURATION:PT1S | RRULE:FREQ=SECONDLY'), /it repeats too often/],
@@ -179,13 +179,13 @@ test('a calendar comes from the web too, and a message shows no more than the ho
     await assert.rejects(readClosures(`http://${host}/feed.ics`), /has no events from/);
     assert.deepEqual(await readClosures(`http://${host}/lines`), { closed: ['sat-sun', '12-25'] });
     for (const [path, reason] of [
-      ['login', 'is no calendar: it looks like a web page \\(Sign in\\)'],
+      ['login', 'is not a calendar: it looks like a web page \\(Sign in\\)'],
       ['empty', 'is empty'],
       ['secret-1234', 'is 404'],
     ])
       await assert.rejects(
         readClosures(`http://${host}/${path}`),
-        new RegExp(`^CodedError: the answer of ${host} ${reason}`),
+        new RegExp(`^CodedError: the response from ${host} ${reason}`),
       );
   } finally {
     server.close();

@@ -39,7 +39,7 @@ test('backfill --missing runs what the record of the job says, and names what ot
   const { error } = await fill('--skipped');
 
   assert.deepEqual(times(), ['12:04', '12:06'], error);
-  assert.match(dry.error, /to be filled: 2 times of job a; --paused adds 3 that a pause has skipped/);
+  assert.match(dry.error, /to backfill: 2 times of job a; --paused adds 3 skipped by a pause/);
   assert.deepEqual(backend.missedRange?.also, ['paused', 'restored', 'skipped']);
 });
 
@@ -69,7 +69,7 @@ test('backfill --all --missing makes up for all jobs, each with one outcome, and
 
   assert.deepEqual([code, out], [0, 'a  2 succeeded\nb  2 succeeded\n'], error);
   assert.deepEqual(times(), ['12:04', '12:06', '12:04', '12:06']);
-  assert.match(error, /1 of these jobs are paused now, and left out/);
+  assert.match(error, /1 of these jobs are paused and will be skipped/);
   assert.match(dry.error, /6 times of 3 jobs/);
   assert.match(dry.out, /^held .*; left out while it is paused$/m);
   const json = await cli(['job', 'backfill', '--all', '--missing', '--json']);
@@ -114,7 +114,7 @@ test('backfill --all leaves out a job that lacks the end of a parent, and one th
 
   assert.match(dry.out, /missed: window-passed; left out while it lacks the end of load and check\n/);
   assert.deepEqual([all.code, JSON.parse(all.out)], [0, { job: 'a', succeeded: 0, failed: 0, left: 2 }]);
-  assert.match(all.error, /job a is left out, since load and check have not ended as the job needs \(after\)/);
+  assert.match(all.error, /job a is skipped because load and check have not finished as the job requires \(after\)/);
   assert.deepEqual(times(), ['12:04', '12:06']);
 });
 
@@ -127,8 +127,8 @@ test('a backfill of many jobs is refused as a whole if it has too many times, or
   const whole = await cli(['job', 'backfill', '--label', 'team=db', '--from', '24h']);
 
   assert.deepEqual([tooMany.code, whole.code, times()], [125, 125, []]);
-  assert.match(tooMany.error, /1 jobs have 10001 such times, nothing was run, and 10000 are allowed/);
-  assert.match(whole.error, /add --missing/);
+  assert.match(tooMany.error, /1 jobs have 10001 times to backfill, but the limit is 10000; nothing was run/);
+  assert.match(whole.error, /require --missing/);
 });
 
 test('backfill begins no further run once somebody has paused the job meanwhile', async () => {
@@ -156,12 +156,9 @@ test('backfill of too many times, and one from a time that cannot be read, runs 
   const unreadable = await cli(['job', 'backfill', 'a', '--from', 'noon']);
 
   assert.deepEqual([tooMany.code, unreadable.code], [125, 125]);
-  assert.match(
-    tooMany.error,
-    /more than 10000 times, and nothing was run; the first 10000 end at 2026-11-25T14:46:39Z/,
-  );
+  assert.match(tooMany.error, /more than 10000 times, so nothing was run; the first 10000 end at 2026-11-25T14:46:39Z/);
   assert.match((await cli(['job', 'backfill', 'a', '--from', '24'])).error, /--from 24: write 24h/);
-  assert.match(unreadable.error, /--from noon: write 24h for a day ago, yesterday, 18:00 for the last one /);
+  assert.match(unreadable.error, /--from noon: write 24h for a day ago, yesterday, 18:00 \(in the job's time zone\)/);
   assert.equal(backend.submissions.length, 0);
 });
 
@@ -174,7 +171,7 @@ test('backfill of a stretch without a time of the job says which one it is, and 
   const scheduled = await cli(['job', 'backfill', 'a', ...stretch]);
   const byHand = await cli(['job', 'backfill', 'hand', ...stretch]);
 
-  const words = 'has no nominal time from 2026-11-25T21:02:30+09:00 to 2026-11-25T21:03:00+09:00; it runs';
+  const words = 'has no scheduled time from 2026-11-25T21:02:30+09:00 to 2026-11-25T21:03:00+09:00; it runs';
   assert.deepEqual([scheduled.code, byHand.code], [0, 0]);
   assert.ok(scheduled.error.includes(`job a ${words} every 2 minutes`), scheduled.error);
   assert.ok(byHand.error.includes(`job hand ${words} only by hand`), byHand.error);
@@ -187,10 +184,7 @@ test('backfill refuses a --to that is before --from', async () => {
   const { code, error } = await cli(['job', 'backfill', 'a', ...stretch]);
 
   assert.equal(code, 125);
-  assert.equal(
-    error,
-    'carillon: --to 2026-11-25T12:00:00Z: a time at or after --from 2026-11-25T12:02:00Z is allowed\n',
-  );
+  assert.equal(error, 'carillon: --to 2026-11-25T12:00:00Z: must not be before --from 2026-11-25T12:02:00Z\n');
 });
 
 test('backfill goes on where it was when a server comes back, and runs no time twice', async () => {

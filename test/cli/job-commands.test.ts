@@ -20,7 +20,7 @@ test('delete names the nodes on which the job still runs, since no list shows th
   const idle = await cli(['job', 'delete', 'b']);
 
   assert.equal(running.out, 'job a is deleted\n');
-  assert.equal(running.error, 'warning: what runs of it goes on, and ends by itself, on beta, alpha\n');
+  assert.equal(running.error, 'warning: running attempts continue until they finish, on beta, alpha\n');
   assert.deepEqual([idle.out, idle.error], ['job b is deleted\n', '']);
 });
 
@@ -139,7 +139,7 @@ test('executions are a table, with their output on demand', async () => {
   assert.match(table.out, /^0-2a-s1-0-1 {2}alpha {2}1 {8}succeeded {2}0 .* 1.4s$/m);
   assert.doesNotMatch(table.out, /hello/);
   assert.match(outputs.out, /\n0-2a-s1-0-1\nhello\n/);
-  assert.equal(outputs.error, '0-2a-s2-0-1: runs; its output comes at its end\n');
+  assert.equal(outputs.error, '0-2a-s2-0-1: still running; its output is shown when it finishes\n');
   assert.match(one.out, /hello\n$/);
   assert.match(limited.error, /1 of 2 executions/);
 });
@@ -220,8 +220,8 @@ test('members say so where nobody leads, since nobody looks then who has gone', 
 
   const { code, out } = await cli(['cluster', 'members']);
 
-  assert.doesNotMatch(before.out, /no server leads/);
-  assert.match(out, /^alpha {2}server {2}alive .*\nno server leads: the status is what the last leader knew\n$/ms);
+  assert.doesNotMatch(before.out, /there is no leader/);
+  assert.match(out, /^alpha {2}server {2}alive .*\nthere is no leader: the status may be out of date\n$/ms);
   assert.equal(code, 0);
 });
 

@@ -41,7 +41,7 @@ test('a flag without a value to take away says what there is', async () => {
   const { code, error } = await put('--tag', 'zon-');
 
   assert.equal(code, 125);
-  assert.match(error, /job a: tags has no zon \(did you mean zone\?\) to take away; it has role, zone\n$/);
+  assert.match(error, /job a: tags has no zon \(did you mean zone\?\) to remove; it has role, zone\n$/);
 });
 
 test('values that are given without one to take away replace the whole map, as ever', async () => {

@@ -18,7 +18,7 @@ test('the times that jobs have missed are listed together, newest first', async 
     rows.map((row) => row.split(/ {2,}/)).map(([job, , , count, why]) => [job, count, why]),
     ['a', 'b', 'a'].map((job) => [job, '1', 'missed: window-passed']),
   );
-  assert.equal(error, '--paused adds 4 that a pause has skipped\n');
+  assert.equal(error, '--paused adds 4 skipped by a pause\n');
   const [first] = json.out.split('\n').map((line) => JSON.parse(line || 'null') as Record<string, unknown>);
   assert.deepEqual([first?.['job'], first?.['first'], first?.['index']], ['a', '2026-11-25T12:05:00Z', 7]);
   assert.deepEqual(backend.missedRange?.also, ['paused']);

@@ -23,8 +23,8 @@ test('a doubt about a file is a line for people, and an object with --json', asy
 
   const [plain, json] = [await cli(['job', 'put', '-'], text), await cli(['job', 'put', '-', '--json'], text)];
 
-  assert.match(plain.error, /^warning: job file -: line 5: #4 begins a comment/);
-  assert.match(json.error, /^\{"warning":"job file -: line 5: #4 begins a comment/);
+  assert.match(plain.error, /^warning: job file -: line 5: #4 starts a comment/);
+  assert.match(json.error, /^\{"warning":"job file -: line 5: #4 starts a comment/);
 });
 
 test('put says that a job was there, and how one runs that has no next time', async () => {

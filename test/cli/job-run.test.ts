@@ -97,7 +97,7 @@ test('Ctrl-C in run ends the command with 130, and says that the run goes on', a
   assert.deepEqual([code, out], [130, '']);
   assert.equal(
     error.trim(),
-    `the run of job a goes on, if it had begun; look at it with: carillon job executions a --url ${url}`,
+    `the run of job a continues if it had started; check with: carillon job executions a --url ${url}`,
   );
 });
 
@@ -114,7 +114,7 @@ test('run says that it may go on where the server dies while it waits', async ()
   assert.equal(
     error,
     `carillon: ${url} was asked and did not answer: the connection was closed before the answer (ECONNRESET)\n` +
-      'the run of job a may have begun, and goes on then; look at it, at any server that is up, with: ' +
+      'the run of job a may have started anyway; check on any available server with: ' +
       'carillon job executions a\n',
   );
 });
@@ -214,9 +214,12 @@ test('run that outlasts its timeout, or the server that was asked, ends with 125
   const early = await cli(['job', 'run', 'a', '--timeout', '1m']);
 
   assert.deepEqual([late.code, early.code], [125, 125]);
-  const advice = 'it goes on; look at it with: carillon run logs 0-2a-hrun0 -f';
-  assert.ok(late.error.startsWith(`carillon: run 0-2a-hrun0 of job a has not ended within 1ms: ${advice}`), late.error);
-  assert.match(early.error, /has not ended, and the server that was asked stops: it goes on/);
+  const advice = 'continues; follow it with: carillon run logs 0-2a-hrun0 -f';
+  assert.ok(
+    late.error.startsWith(`carillon: run 0-2a-hrun0 of job a has not finished within 1ms and ${advice}`),
+    late.error,
+  );
+  assert.match(early.error, /continues, but this server is shutting down/);
 });
 
 test('a run that still waits for a slot is not said to go on', async () => {
@@ -230,7 +233,7 @@ test('a run that still waits for a slot is not said to go on', async () => {
   assert.equal(code, 125);
   assert.match(
     error,
-    /has not begun within 1ms: it waits for a node with a free slot; see: carillon cluster members\n$/,
+    /has not started within 1ms: it waits for a node with a free slot; see: carillon cluster members\n$/,
   );
 });
 
@@ -249,7 +252,7 @@ test('a run under a request id that was used says so, and --again names the fail
   assert.deepEqual([plain.code, plain.out], [0, `${run.id}\n`]);
   assert.equal(
     plain.error,
-    `run ${run.id} was begun earlier under this request id, and is failed; to run the job once more, add --again\n`,
+    `run ${run.id} was already started with this request ID, and is failed; to run the job once more, add --again\n`,
   );
   assert.deepEqual(
     backend.submissions.map(({ requestId, again }) => [requestId, again]),
@@ -259,7 +262,7 @@ test('a run under a request id that was used says so, and --again names the fail
       ['deploy-7', run.id],
     ],
   );
-  assert.match(alone.error, /--again needs --request-id/);
+  assert.match(alone.error, /--again requires --request-id/);
 });
 
 test('a run that is there already is told of if it was asked for by a key, and not if an answer was lost', async () => {
@@ -302,10 +305,10 @@ test('a call with the key of a delayed run is told what it has changed, what sta
   const postponed = await note('--on-same-key', 'Postpone', '--delay', '1h', ...payload);
 
   const known = `run ${run.id} has the key k, and is delayed until 2026-12-28T15:00:00+09:00`;
-  const old = `${known}: it begins with what it was given before`;
+  const old = `${known}: it will start with its original input`;
   const move = 'to move it to another time: --on-same-key postpone';
   assert.deepEqual([kept, timed], [`${old}; ${move}`, `${old}; ${move}`]);
-  assert.deepEqual([updated, postponed], Array(2).fill(`${known}: it begins with what this call gives it`));
+  assert.deepEqual([updated, postponed], Array(2).fill(`${known}: it will start with the new input`));
 });
 
 test('nobody waits for a run that its job lets begin later', async () => {

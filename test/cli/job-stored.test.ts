@@ -95,7 +95,7 @@ test('a cluster without jobs gets the pauses that jobs of a list share', async (
   await putJobs(session, [job('a', { paused: SHARED }), job('b', { paused: MINE })], OPTIONS);
 
   assert.deepEqual(calls, ['pause all moves', 'put a, held', 'put b, held', 'pause b mine', 'put b, held']);
-  assert.match(said[0] ?? '', /^all jobs are paused: moves, as where they come from; .*job resume --all$/);
+  assert.match(said[0] ?? '', /^all jobs are paused: moves, as in the source cluster; .*job resume --all$/);
 });
 
 test('a job that a shared pause holds back already gets none of its own', async () => {

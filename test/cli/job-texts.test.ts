@@ -70,16 +70,16 @@ for (const [what, text, message] of [
     "command: echo 'it': is\n",
     "line 1: a value with ': ' in it needs quotes: write command: 'echo ''it'': is'",
   ],
-  ['a tab', 'tags:\n\trole: web\n', 'line 2: a tab stands where YAML wants blanks: indent with blanks'],
+  ['a tab', 'tags:\n\trole: web\n', 'line 2: YAML does not allow tabs here: indent with spaces'],
   [
     'a fence of Markdown',
     '```yaml\nname: a\n```\n',
-    'line 1: this is a mark of Markdown: leave out the lines with ```',
+    'line 1: this is a Markdown code fence: remove the lines with ```',
   ],
   [
     'a blank of a web page',
     'name:\u00a0a\nowner: b\n',
-    'line 1: a blank that never breaks, as web pages have, stands here: type a plain one',
+    'line 1: this line contains a non-breaking space: replace it with a normal one',
   ],
   [
     'a test of the shell',
@@ -89,7 +89,7 @@ for (const [what, text, message] of [
   [
     'a path in quotes with options',
     'command: "/opt/my app" --all\n',
-    `line 1: a value that goes on behind its quotes needs quotes around all of it: write command: '"/opt/my app" --all'`,
+    `line 1: a value that continues after its closing quote needs quotes around all of it: write command: '"/opt/my app" --all'`,
   ],
   [
     'a redirection',
@@ -99,7 +99,7 @@ for (const [what, text, message] of [
   [
     'a colon without a blank',
     'name: a\nschedule:@daily\n',
-    "line 2: a blank is missing behind the colon: write schedule: '@daily'",
+    "line 2: a space is missing after the colon: write schedule: '@daily'",
   ],
   ['a name twice', 'name: a\nowner: b\nname: c\n', 'line 3: Map keys must be unique'],
   [
@@ -131,15 +131,15 @@ test('a comment without a blank brings a warning where the text may go on', asyn
   const warnings = async (text: string) => (await read(text))[0]?.warnings;
 
   assert.deepEqual(await warnings('name: a\ndisplayname: Report #4\n'), [
-    "jobs.yaml: line 2: #4 begins a comment, which is no part of the value: write displayname: 'Report #4', or a blank behind the # of a comment",
+    "jobs.yaml: line 2: #4 starts a comment and is not part of the value: write displayname: 'Report #4', or put a space after the # of a comment",
   ]);
   // A channel, or a value that somebody has switched off: files with either are applied as before.
   assert.deepEqual(await valuesOf('name: a\ntimezone: #UTC\nnotify:\n  to: #ops\n'), [
     { name: 'a', timezone: null, notify: { to: null } },
   ]);
   const [zone = '', channel = ''] = (await warnings('name: a\ntimezone: #UTC\nnotify:\n  to: #ops\n')) ?? [];
-  assert.match(zone, /line 2: #UTC begins a comment.*write timezone: '#UTC'/);
-  assert.match(channel, /line 4: #ops begins a comment.*write to: '#ops'/);
+  assert.match(zone, /line 2: #UTC starts a comment.*write timezone: '#UTC'/);
+  assert.match(channel, /line 4: #ops starts a comment.*write to: '#ops'/);
   const clear = 'schedule: 0 3 * * * #nightly\ncommand: date #now\nretries: 3 #was 5\nowner: ann # ops\ntags: # none\n';
   assert.deepEqual(await warnings(clear), []);
 });

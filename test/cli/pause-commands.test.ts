@@ -53,7 +53,7 @@ test('a pause is a success, also if its runs cannot be counted', async () => {
 
   assert.equal(code, 0, error);
   assert.match(out, /^job a is paused: the move$/m);
-  assert.match(error, /the open runs could not be counted/);
+  assert.match(error, /the active runs could not be counted/);
 });
 
 test('a list of jobs shows whose pause holds each, its end, and what waits for long', async () => {

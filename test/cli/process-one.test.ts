@@ -35,5 +35,5 @@ test('as the first process of a container a node leaves no zombies, and hears si
   rmSync(directory, { recursive: true });
 
   if ('execve' in process) assert.deepEqual([status, stderr], [7, '']);
-  else assert.match(stderr, /start it with an init, as docker run --init does/);
+  else assert.match(stderr, /use an init process \(docker run --init\)/);
 });

@@ -56,7 +56,7 @@ test('a restore names the secrets that another cluster key encrypts, and no othe
 
   assert.equal(code, 0, error);
   assert.match(out, /^restored 0 jobs and 0 runs of cluster lost as of /);
-  assert.match(error, /jobs cannot open them: database\. Start the nodes with that key/);
+  assert.match(error, /jobs cannot read them: database\. Start the nodes with that key/);
 });
 
 /** A restore into a cluster that refuses it so many times, since it does not know yet what its servers can do. */

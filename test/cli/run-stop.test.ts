@@ -24,7 +24,7 @@ test('run stop ends the open runs with a key, and says if there are none', async
     [0, '', runs.map(({ id }) => `run ${id}: cancelled\n`).join('')],
   );
   assert.deepEqual([filter?.key, filter?.job, filter?.states], ['customer-9', 'a', ['delayed', 'pending', 'running']]);
-  assert.deepEqual([none.code, none.out, none.error], [0, '', 'no open run has the key customer-8\n']);
+  assert.deepEqual([none.code, none.out, none.error], [0, '', 'no active run has the key customer-8\n']);
 });
 
 test('run stop wants to know which runs: by ids or by a key', async () => {
@@ -36,8 +36,8 @@ test('run stop wants to know which runs: by ids or by a key', async () => {
     cli(['run', 'stop', '0-2a-h1', '--job', 'a']),
   ]);
 
-  assert.match(none.error, /give ids or --key/);
-  assert.match(both.error, /give ids or --key/);
+  assert.match(none.error, /specify either run IDs or --key/);
+  assert.match(both.error, /specify either run IDs or --key/);
   assert.match(ofJob.error, /carillon job stop a/);
   assert.deepEqual([none.code, both.code, ofJob.code], [125, 125, 125]);
 });

@@ -52,7 +52,7 @@ test('a wait that is given up says how to wait again', async () => {
   const again = await cli('run', 'wait', '--batch', 'm1');
 
   assert.deepEqual([one.code, many.code, again.code], [125, 125, 0]);
-  assert.match(one.error, /\nrun r1 goes on, unless it has ended; to wait for it: carillon run wait r1\n$/);
-  assert.match(many.error, /\nthe runs of batch m1 go on, .*: carillon run wait --batch m1\n$/);
+  assert.match(one.error, /\nrun r1 may still be running; to wait for it: carillon run wait r1\n$/);
+  assert.match(many.error, /\nthe runs of batch m1 may still be running; .*: carillon run wait --batch m1\n$/);
   assert.match(again.error, /the run has ended: 1 succeeded/);
 });

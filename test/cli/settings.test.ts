@@ -41,7 +41,7 @@ test('a server and an agent must say where they find the others', () => {
   for (const node of ['server', 'agent'] as const) {
     const [nats, ...others] = refusal(node, {});
 
-    assert.match(nats ?? '', /^nats-url: must be given, by --nats-url or CARILLON_NATS_URL; allowed: nats:.* --join/);
+    assert.match(nats ?? '', /^nats-url: is required: set --nats-url or CARILLON_NATS_URL; allowed: nats:.* --join/);
     assert.deepEqual(others, []);
   }
 });
@@ -72,7 +72,7 @@ test('--join takes names and addresses, and no other way to NATS beside it', () 
   ]);
   assert.match(refusal('agent', joining('nats://s1'))[0] ?? '', /^join: "nats:\/\/s1" is not allowed/);
   assert.match(refusal('agent', joining('s1', { 'nats-peers': 's1' }))[0] ?? '', /^nats-peers and join: are both/);
-  assert.match(refusal('agent', { flags: { join: 's1' } })[0] ?? '', /^cluster-key-file: must be given.*cluster key/);
+  assert.match(refusal('agent', { flags: { join: 's1' } })[0] ?? '', /^cluster-key-file: is required.*cluster key/);
 });
 
 test('data lies where the system keeps such data of the user, unless a variable for it got lost', () => {
@@ -85,7 +85,7 @@ test('data lies where the system keeps such data of the user, unless a variable 
   assert.equal(directoryOf({ HOME: '/people/ann', XDG_STATE_HOME: '/state' }), '/state/carillon');
   assert.equal(directoryOf({ HOME: '/people/root' }, true), '/var/lib/carillon');
   assert.equal(directoryOf({ HOME: '/', STATE_DIRECTORY: '/var/lib/private/c:/b' }), '/var/lib/private/c');
-  assert.match(refusal('agent', { flags: { ...ENOUGH, 'data-dir': '' } }).join(), /^data-dir: must be given/);
+  assert.match(refusal('agent', { flags: { ...ENOUGH, 'data-dir': '' } }).join(), /^data-dir: is required/);
 });
 
 test('a default zone that a node was made with is taken, and one that nobody can read is refused', () => {
@@ -101,7 +101,7 @@ test('a required setting that is given empty is missing', () => {
   const empty = refusal('agent', { flags: { ...ENOUGH, 'nats-url': '' } });
 
   assert.deepEqual(lines, []);
-  assert.match(empty.join('\n'), /^nats-url: must be given/);
+  assert.match(empty.join('\n'), /^nats-url: is required/);
 });
 
 test('a server is named after its host, answers HTTP on loopback and has the lease of the contract', () => {
@@ -132,7 +132,7 @@ test('a host whose name is no name of a node needs another one', () => {
   assert.equal(upper.nodeName, 'web-1');
   assert.match(
     lines.join('\n'),
-    /^node-name: "größe" is the name of this host and not allowed: give another, by --node/,
+    /^node-name: "größe" is the host name, which is not a valid node name: set one with --node/,
   );
 });
 
@@ -161,8 +161,8 @@ test('a key of another command in the file is refused as one that nobody knows; 
   const lines = refusal('agent', { flags: ENOUGH, file });
   const settings = settingsOf('agent', { flags: ENOUGH, environment });
 
-  assert.match(lines[0] ?? '', /^bootstrap-expect: 3 is no setting of agent; allowed: node-name, /);
-  assert.match(lines[1] ?? '', /^colour: "red" is no setting; allowed: /);
+  assert.match(lines[0] ?? '', /^bootstrap-expect: 3 is not a setting of agent; allowed: node-name, /);
+  assert.match(lines[1] ?? '', /^colour: "red" is not a setting; allowed: /);
   assert.equal(settings.bootstrapExpect, null);
 });
 
@@ -234,7 +234,7 @@ for (const [what, node, flags, expected] of [
     'a tag that nodes have by themselves',
     'agent',
     { ...ENOUGH, tag: 'my_role=web\nversion=7' },
-    [/^tag: "version=7" cannot be set: each node has a tag version of its own; allowed: any other name$/],
+    [/^tag: "version=7" cannot be set: version is a built-in tag; allowed: any other name$/],
   ],
   [
     'HTTP elsewhere without a token',
@@ -257,7 +257,7 @@ for (const [what, node, flags, expected] of [
     'an address of HTTP that an agent does not have',
     'agent',
     { ...ENOUGH, 'advertise-addr': 'a1:8080' },
-    [/^http-addr: must be given, since advertise-addr is; allowed: --http-addr and/],
+    [/^http-addr: is required with advertise-addr; allowed: --http-addr and/],
   ],
   ['NATS elsewhere, bare', 'server', REMOTE, [/^nats-url: "nats\.example:4222" is not/, /^cluster-key-file: must/]],
   ['NATS elsewhere with credentials only', 'agent', { ...REMOTE, 'nats-creds': 'f' }, [/^cluster-key-file: must be/]],
@@ -287,17 +287,17 @@ for (const [what, node, flags, expected] of [
     { ...ENOUGH, 'nats-url': 'nats://u:p@nats.example', 'cluster-key-file': 'f' },
     [],
   ],
-  ['NATS of dev elsewhere, bare', 'dev', { 'nats-url': 'nats://10.1.1.1' }, [/^nats-url: .*give credentials/]],
+  ['NATS of dev elsewhere, bare', 'dev', { 'nats-url': 'nats://10.1.1.1' }, [/^nats-url: .*set credentials/]],
   ['NATS of dev elsewhere with a token', 'dev', { 'nats-url': 'nats://secret@10.1.1.1' }, []],
   ['everything open, said so', 'server', { ...REMOTE, 'http-addr': '0.0.0.0:80', 'insecure-no-auth': 'true' }, []],
   ['a user without a password', 'agent', { ...ENOUGH, 'nats-user': 'u' }, [/^nats-password-file: must .*nats-user is/]],
-  ['a password without a user', 'agent', { ...ENOUGH, 'nats-password-file': 'f' }, [/^nats-user: must be given/]],
-  ['a certificate without its key', 'agent', { ...ENOUGH, 'nats-tls-cert': 'f' }, [/^nats-tls-key: must be given/]],
+  ['a password without a user', 'agent', { ...ENOUGH, 'nats-password-file': 'f' }, [/^nats-user: is required/]],
+  ['a certificate without its key', 'agent', { ...ENOUGH, 'nats-tls-cert': 'f' }, [/^nats-tls-key: is required/]],
   [
     'two kinds of credentials',
     'dev',
     { 'nats-url': 'nats://u:p@localhost', 'nats-creds': 'f' },
-    [/^credentials for NATS: are given more than once/],
+    [/^credentials for NATS: are given in more than one way/],
   ],
 ] as const) {
   test(`${what}: ${expected.length === 0 ? 'allowed' : 'refused'}`, () => {
@@ -362,14 +362,17 @@ test('servers that bring NATS along are named by host, and need the cluster key'
   const settings = settingsOf('server', { flags: { ...withKey, 'nats-peers': 's1, s2:4300\n[fd00::1]' } });
 
   assert.deepEqual(settings.natsPeers, ['s1:4222', 's2:4300', '[fd00::1]:4222']);
-  assert.match(peers('nats://s1')[0] ?? '', /^nats-peers: "nats:\/\/s1" is not allowed; allowed: the host names/);
+  assert.match(
+    peers('nats://s1')[0] ?? '',
+    /^nats-peers: "nats:\/\/s1" is not allowed; allowed: comma-separated addresses of all servers/,
+  );
   assert.match(peers('me:secret@s1')[0] ?? '', /^nats-peers: /);
-  assert.match(peers('s1', flags as typeof withKey)[0] ?? '', /^cluster-key-file: must be given, since nats-peers is/);
-  assert.match(peers('s1', { ...withKey, ...ENOUGH })[0] ?? '', /are both given/);
+  assert.match(peers('s1', flags as typeof withKey)[0] ?? '', /^cluster-key-file: is required with nats-peers/);
+  assert.match(peers('s1', { ...withKey, ...ENOUGH })[0] ?? '', /cannot be used together/);
   const own = { ...withKey, 'nats-user': 'node', 'nats-password-file': 'password' };
   for (const given of [own, { ...withKey, 'nats-user': 'node' }]) {
     const [fault = '', ...more] = peers('s1', given);
-    assert.match(fault, /^credentials for NATS: are given beside nats-peers/);
+    assert.match(fault, /^credentials for NATS: cannot be used with nats-peers/);
     assert.deepEqual(more, []);
   }
 });

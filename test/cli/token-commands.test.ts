@@ -20,7 +20,7 @@ test('token create prints the token alone, which works until it is revoked', asy
   const after = await cli(['whoami'], '', as(token));
 
   assert.match(token, /^carillon_[0-9a-f]{64}$/);
-  assert.match(made.error, /keep the token/);
+  assert.match(made.error, /save this token now/);
   assert.match(
     me.out,
     /^NAME +deploy\nTOKEN +deploy\nROLE +runner\nONLY +jobs backup-\*, label team=db\nEXPIRES +-\n$/,

@@ -80,7 +80,7 @@ test('who waits for a run is told which process holds its output open', async ()
   waiting.end();
 
   const text =
-    'run r1 goes on at a1: its first process has ended, but sleep (process 7) still holds its output open; stop the run with: carillon run stop r1; or let that process write elsewhere';
+    'run r1 is still running on a1: its first process has ended, but sleep (process 7) still holds its output open; stop the run with: carillon run stop r1; or let that process write elsewhere';
   assert.deepEqual(notes, [text, text]);
 });
 
@@ -110,7 +110,7 @@ test('who follows a run is told once that it waits, or that its node is gone; si
 
   assert.deepEqual(notes, [
     'run r1 waits for a node with a free slot; see: carillon cluster members',
-    'run r1 goes on at a1, which is not heard any more: it is given up in about a minute',
+    'run r1 was running on a1, which is unreachable: it will be marked lost in about a minute',
   ]);
 });
 
@@ -129,5 +129,5 @@ test('who follows a run is told of the gone node where it goes on, not of one wh
   const told = new Promise<string>((note) => noteSilence({ ask, where: '', note }, 'r1', 1));
   context.mock.timers.tick(1);
 
-  assert.match(await told, /^run r1 goes on at a2, which is not heard any more/);
+  assert.match(await told, /^run r1 was running on a2, which is unreachable/);
 });

@@ -19,7 +19,7 @@ test('each line of a server is JSON with time and name, from its start to its st
   const why = parse(refused.error).at(-1);
   assert.equal(refused.code, 4);
   assert.deepEqual([why?.['level'], why?.['node'], why?.['code']], ['error', 'other', 'foreign-directory']);
-  assert.match(String(why?.['msg']), /^the server does not start: .* is the data directory of node s1, not other/);
+  assert.match(String(why?.['msg']), /^the server failed to start: .* is the data directory of node s1, not other/);
 });
 
 function parse(text: string): readonly Readonly<Record<string, unknown>>[] {

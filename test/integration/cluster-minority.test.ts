@@ -36,7 +36,7 @@ test('a server without a majority reads and refuses writes by NATS as by HTTP, a
   await until('the leader is gone', async () => ((await byHttp('GET', '/readyz')).status === 503 ? true : undefined));
 
   await until('the agent says that no leader answers it', async () =>
-    (await agentSays()).includes('[-] leader failed: no leader has answered this node') ? true : undefined,
+    (await agentSays()).includes('[-] leader failed: no leader has responded within the lease') ? true : undefined,
   );
 
   for (const start of ['no start', 'a start']) {

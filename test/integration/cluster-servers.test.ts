@@ -128,7 +128,7 @@ test('an agent that was away while the servers changed brings its outputs to tho
   });
   const stopped = await cluster.stop('a1');
   assert.equal(stopped.code, 0);
-  assert.doesNotMatch(stopped.error, /work still runs/);
+  assert.doesNotMatch(stopped.error, /jobs are still running/);
   await cluster.close();
 });
 

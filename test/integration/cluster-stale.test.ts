@@ -50,7 +50,7 @@ test('a leader that has lost its quorum marks its reads as stale, after a restar
     assert.ok(asOfMs >= putMs && asOfMs <= lostMs, `${putMs} <= ${asOfMs} <= ${lostMs}`);
     for (const { code, out, error } of [failures, why]) {
       assert.equal(code, 0, error);
-      assert.match(error.replace(/^still waits.*\n/, ''), WARNING);
+      assert.match(error.replace(/^still waiting.*\n/, ''), WARNING);
       assert.match(out, /^this server does not know what happened after /m);
     }
     assert.doesNotMatch(failures.out, /nothing failed/);

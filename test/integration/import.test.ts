@@ -94,11 +94,8 @@ test('the crontab of a second machine takes no job of the first, and a line that
     [0, 0, 125, 0, 125, 0, 0],
     ends.map((end) => end.error).join(''),
   );
-  assert.match(error, /hold jobs of another crontab: .*run-parts-cron-daily\.yaml; .*--host/);
-  assert.match(
-    ends[4]?.error ?? '',
-    /run-parts-cron-daily is there already, and comes from the crontab .*one, not .*two/,
-  );
+  assert.match(error, /contain jobs from another crontab: .*run-parts-cron-daily\.yaml; .*--host/);
+  assert.match(ends[4]?.error ?? '', /run-parts-cron-daily already exists and comes from the crontab .*one, not .*two/);
   assert.deepEqual(await names(), ['poll', 'run-parts-cron-daily', 'web2-run-parts-cron-daily']);
 
   await writeFile(first ?? '', line(''));
@@ -108,7 +105,7 @@ test('the crontab of a second machine takes no job of the first, and a line that
   const pruned = await take(first, '--out', jobs, '--prune');
   const applied = await node.cli('apply', '-f', String(jobs), '--prune', '--label', `crontab=${first}`, '--yes');
 
-  assert.match(again.error, /poll\.yaml: the line of this job has gone from the crontab, and the job stays: --prune/);
+  assert.match(again.error, /poll\.yaml: this job is no longer in the crontab, but its file was kept: --prune/);
   assert.match(pruned.error, /carillon apply -f .* --prune --label 'crontab=.*one'/);
   assert.deepEqual([again.code, empty.code, pruned.code, applied.code], [0, 125, 0, 0], applied.error);
   assert.deepEqual(await names(), ['run-parts-cron-daily', 'web2-run-parts-cron-daily']);

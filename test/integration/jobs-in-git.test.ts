@@ -73,13 +73,13 @@ describe('job files', () => {
 
     assert.equal(code, 125);
     for (const fault of [
-      /b\.yaml:1: job twice is there already, in .*a\.yaml:7\n/,
+      /b\.yaml:1: job twice is already defined in .*a\.yaml:7\n/,
       /b\.yaml:8: job late: schedule "61 3 \* \* \*": /,
       /b\.yaml:11: job late: retries -1: /,
       /c\.yaml:2: job child: parent_job nobody: there is no such job/,
       /d\.yaml is not YAML: line 2: .* write schedule: '\* \* \* \* \*'\n/,
       /e\.json:2: job typo: unknown field schedul/,
-      /f\.yaml:2: job x: parent_job y: the jobs descend from each other/,
+      /f\.yaml:2: job x: parent_job y: the dependencies form a cycle/,
     ])
       assert.match(error, fault);
     assert.equal((await node.call('GET', '/v1/jobs/good')).status, 404);
@@ -158,7 +158,7 @@ describe('job files', () => {
     await node.cli('apply', '-f', root);
 
     assert.deepEqual([...plans.map(({ code }) => code), applied.code], [0, 0, 0], applied.error);
-    assert.match(plans[0]?.error ?? '', /disabled by an operator, and left so: off;/);
+    assert.match(plans[0]?.error ?? '', /disabled by an operator and left disabled: off;/);
     assert.deepEqual([after[0]?.['owner'], after[1]?.['owner'], after[1]?.['disabled']], ['me', 'me', true]);
     assert.notEqual(after[0]?.['paused'], null);
     assert.equal((await jobOf('off'))['disabled'], false);

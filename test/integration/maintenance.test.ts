@@ -52,7 +52,7 @@ test('a backfill of all jobs runs the times of a job only when the parent that t
   const late = await fill();
 
   assert.deepEqual([early.code, early.out], [0, '']);
-  assert.match(early.error, /job invoices is left out, since load has not ended as the job needs/);
+  assert.match(early.error, /job invoices is skipped because load has not finished as the job requires/);
   assert.equal(late.code, 0, late.error);
   assert.match(late.out, /^invoices {2}\d+ succeeded\n$/);
 });

@@ -68,7 +68,9 @@ test('a failing job tells its owner and a webhook once, whatever another receive
   );
   await write({ hook: receivers.hook }, ['hook']);
   process.kill(node.pid, 'SIGHUP');
-  await until('SIGHUP is heard', async () => (node.log().includes('settings of messages are read') ? true : undefined));
+  await until('SIGHUP is heard', async () =>
+    node.log().includes('certificate and notification settings') ? true : undefined,
+  );
   const tested = await node.cli('message', 'test', '--job', 'backup');
   await node.stop();
 

@@ -28,7 +28,7 @@ describe('carillon rehearse', () => {
       rehearsed.out,
       /^\S+ to \S+: 3 runs now, 4 after the change\n(?:dump|sums): 1 late \(now 0\), by 1m at most: waited for a node with a free slot: 1 node had its tags, 1 full\n {2}\S+\n$/,
     );
-    assert.match(rehearsed.error, /each is taken to last 1m: dump, sums\n/);
+    assert.match(rehearsed.error, /these jobs are assumed to take 1m: dump, sums\n/);
     assert.deepEqual(
       jobs.items.map(({ name }) => name),
       ['dump'],
@@ -43,7 +43,10 @@ describe('carillon rehearse', () => {
 
     const { error } = await node.cli('rehearse', '-f', file, ...STRETCH);
 
-    assert.match(error, /runs by hand and by events are left out, so nominal times wait in vain for: load\n/);
+    assert.match(
+      error,
+      /manual and event-triggered runs are not simulated, so scheduled jobs wait in vain for: load\n/,
+    );
   });
 
   test('a faulty file is not rehearsed', async () => {
@@ -53,7 +56,7 @@ describe('carillon rehearse', () => {
     const { code, error } = await node.cli('rehearse', '-f', file, ...STRETCH);
 
     assert.equal(code, 125);
-    assert.match(error, /\n1 fault: nothing was rehearsed\n$/);
+    assert.match(error, /\n1 error: nothing was rehearsed\n$/);
   });
 
   test('--json tells what is missed without a node from some time on', async () => {
@@ -92,6 +95,6 @@ describe('carillon rehearse', () => {
     );
     assert.match(answers[0].error, /there is no node 'alpah'; did you mean 'alpha'\?/);
     assert.match(answers[1].error, /--last week: write a duration, such as 30d or 12h/);
-    assert.match(answers[2].error, /--until 2100-01-01T00:00:00Z: this time is still to come/);
+    assert.match(answers[2].error, /--until 2100-01-01T00:00:00Z: this time is in the future/);
   });
 });

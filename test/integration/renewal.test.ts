@@ -25,7 +25,7 @@ test('SIGHUP renews token and log level and ends nothing; what cannot be read is
   };
 
   await write(second, 'debug', 3);
-  await renew(/these settings have changed, and take a restart: slots"/);
+  await renew(/these changed settings require a restart: slots"/);
   const afterRenewal = [await ask('GET', '/v1/jobs', first), await ask('GET', '/v1/jobs', second)];
   await write('short', 'info', 3);
   await renew(/nothing has changed, since the settings cannot be read: api-token-file: /);
@@ -50,7 +50,7 @@ test('SIGHUP while a node starts does not end it: its settings are read once mor
   await file.writeFile('{}');
   await file.close();
   const node = await starting.up;
-  await until('it has read them again', async () => (/take a restart: slots"/.test(node.log()) ? true : undefined));
+  await until('it has read them again', async () => (/require a restart: slots"/.test(node.log()) ? true : undefined));
   const { code } = await node.stop();
 
   assert.equal(code, 0);

@@ -188,7 +188,7 @@ test('all mistakes in flags, variables and the settings file are told at once', 
     [['--http-addr', '192.0.2.1:0', '--insecure-no-auth'], /192\.0\.2\.1:0 is not an address of this machine/],
     [['--config', broken], /settings file .*broken\.json is not JSON: line 1, column 2: /],
     [['--config', join(directory, 'missing.json')], /settings file .*missing\.json: /],
-    [['--config', list], /settings file: \[\] is no object/],
+    [['--config', list], /settings file: \[\] is not an object/],
     [['--nats-url', 'http://example.org'], /nats-url: .*http:\/\/example\.org/],
     [
       ['--nats-url', 'nats://127.0.0.1:4222,nats://192.0.2.1'],
@@ -230,7 +230,7 @@ test('SIGTERM lets running work end for a while, what outlasts it is recorded, a
 
   const sinceMs = performance.now();
   const stopping = first.stop('SIGTERM');
-  await until('it drains', async () => (first.log().includes('running work may end') ? true : undefined));
+  await until('it drains', async () => (first.log().includes('shutting down; waiting up to') ? true : undefined));
   await gate.open();
   const ended = await stopping;
   const stopMs = performance.now() - sinceMs;

@@ -45,7 +45,7 @@ export async function applyPlan(session: Session, { puts, removals }: JobPlan): 
     }
   } catch (error) {
     if (!(error instanceof CodedError)) throw error;
-    const done = `${sumOf(applied)}; plan and apply again to go on`;
+    const done = `${sumOf(applied)}; plan and apply again to continue`;
     throw new CodedError(error.code, `${error.message}\n${done}`, { cause: error });
   }
   return applied;

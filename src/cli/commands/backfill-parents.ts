@@ -66,12 +66,12 @@ async function untilChildEnded(session: Asking, name: string): Promise<void> {
   const open = runs.find(({ cause, state }) => cause === 'parent' && (state === 'pending' || state === 'running'));
   if (open === undefined) return;
   const id = textOf(open['id']);
-  session.note(`waits for run ${id} of job ${name}, which a parent has started`);
+  session.note(`waiting for run ${id} of job ${name}, which a parent triggered`);
   while ((await lookUntilEnded(session, id, PENDING_MS_MAX)).run.state === 'running');
 }
 
 export function lackText(name: string, parents: readonly string[]): string {
   const [have, once] = parents.length === 1 ? ['has', 'once it has'] : ['have', 'once they have'];
-  const lack = `${parents.join(' and ')} ${have} not ended as the job needs (after)`;
-  return `job ${name} is left out, since ${lack}: repeat the command ${once}; a job that is named runs all the same`;
+  const lack = `${parents.join(' and ')} ${have} not finished as the job requires (after)`;
+  return `job ${name} is skipped because ${lack}: repeat the command ${once}, or backfill the job by name`;
 }

@@ -55,7 +55,7 @@ export async function fillTimes(
 }
 
 export function leftText(name: string, left: number): string {
-  return `job ${name} was paused meanwhile, with ${counted(left, 'time')} left: the same command goes on from there`;
+  return `job ${name} was paused meanwhile, with ${counted(left, 'time')} left: repeat the command to continue`;
 }
 
 async function runFor(session: Session, name: string, time: string) {
@@ -113,10 +113,10 @@ export function wishFor({ job: name, first, last }: MissedLine, flags: MissedFla
 
 export function mustNotBeTooMany(count: number, whose: string): void {
   if (count <= TIMES_MAX) return;
-  const advice = 'set --from and --to to a shorter stretch, then go on from there';
+  const advice = 'use --from and --to to backfill a shorter period at a time';
   throw new CodedError(
     'invalid',
-    `${whose} ${count} such times, nothing was run, and ${TIMES_MAX} are allowed: ${advice}`,
+    `${whose} ${count} times to backfill, but the limit is ${TIMES_MAX}; nothing was run: ${advice}`,
   );
 }
 
@@ -133,8 +133,8 @@ export async function namedTimes(
     for (const { utc } of page) {
       if (Date.parse(utc as string) > toMs) return times;
       if (times.length === TIMES_MAX) {
-        const advice = `the first ${TIMES_MAX} end at ${times.at(-1)}: set --to to it, then go on from there`;
-        throw new CodedError('invalid', `these are more than ${TIMES_MAX} times, and nothing was run; ${advice}`);
+        const advice = `the first ${TIMES_MAX} end at ${times.at(-1)}: set --to to that time, then continue from there`;
+        throw new CodedError('invalid', `the period has more than ${TIMES_MAX} times, so nothing was run; ${advice}`);
       }
       times.push(utc as string);
     }

@@ -49,7 +49,7 @@ export function backupCommand(): Command {
 async function takeBackup(session: Session, flags: BackupFlags, target: string): Promise<number> {
   const { client, isJson } = session;
   if (target === '-' && process.stdout.isTTY)
-    throw new CodedError('invalid', 'a backup is no text for a terminal: name a file, or lead the output into one');
+    throw new CodedError('invalid', 'cannot write a backup to a terminal: specify a file or redirect the output');
   if (isS3(target))
     throw new CodedError('invalid', `${target}: this command writes files; servers write to S3 with --backup-dir`);
   // Fail before the servers do any work.
@@ -112,7 +112,7 @@ function writeOut(bytes: Uint8Array): Promise<void> {
 function mustBeFree(path: string, { force = false }: BackupFlags): void {
   if (path === '-' || !existsSync(path) || isDirectory(path)) return;
   if (!statSync(path).isFile())
-    throw new CodedError('invalid', `${path} is no file: write - in its place for standard output`);
+    throw new CodedError('invalid', `${path} is not a regular file: use - for standard output`);
   if (!force) throw new CodedError('invalid', `${path} exists: choose another name, or --force to replace it`);
 }
 
@@ -123,7 +123,7 @@ function isDirectory(path: string): boolean {
 /** Returns the file name that the server suggests, provided it matches our pattern. */
 function nameOf({ header }: ClientFile): string {
   const name = /filename="([\w-]+\.jsonl\.gz)"/.exec(header('Content-Disposition') ?? '')?.[1];
-  if (name === undefined) throw new CodedError('invalid', 'the server proposes no name: name the file yourself');
+  if (name === undefined) throw new CodedError('invalid', 'the server did not suggest a file name: specify one');
   return name;
 }
 

@@ -26,7 +26,7 @@ export function calendarCommands(): Command {
       const { closed, until } = await readClosures(file);
       const reply = await ask({ operation: 'calendar-put', name, body: JSON.stringify({ closed }) });
       const extent = until === undefined ? '' : `, with ${counted(closed.length, 'closure')} until ${until}`;
-      print(isJson ? `${reply.text}\n` : `${name} is set${extent}: jobs name it in calendars\n`);
+      print(isJson ? `${reply.text}\n` : `${name} is set${extent}: jobs refer to it in calendars\n`);
       return 0;
     },
   );

@@ -68,7 +68,7 @@ const NAMES: OptionNames = {
   cluster: '--cluster or CARILLON_CLUSTER',
   natsCreds: '--nats-creds',
   token:
-    'name the file that holds it with --token-file, or set CARILLON_TOKEN to it\n' +
+    'pass the token with --token-file or CARILLON_TOKEN\n' +
     'if the servers have --join and no --api-token-file: export CARILLON_TOKEN=$(carillon cluster token KEY_FILE)',
 };
 
@@ -124,7 +124,7 @@ const SILENT_MS = 5_000;
 const WAITING: ReadonlySet<string> = new Set(['run', 'run-get', 'run-stop', 'exec', 'batch']);
 
 function tellSlow(url: string, { note }: Pick<Voice, 'note'>): void {
-  note(`still waits for an answer from ${withoutSecrets(url)}`);
+  note(`still waiting for a response from ${withoutSecrets(url)}`);
 }
 
 /** Sets a command's action, which gets a session and returns the exit code. */
@@ -240,7 +240,7 @@ export function readText(file: string, what: string): string {
 
 const UNREAD: ReadonlyMap<string | undefined, string> = new Map([
   ['ENOENT', 'there is no such file'],
-  ['EACCES', 'it may not be read'],
+  ['EACCES', 'permission denied'],
   ['EISDIR', 'it is a directory'],
 ]);
 
@@ -250,7 +250,7 @@ export function collect(value: string, earlier: readonly string[] | undefined): 
 }
 
 export function wholeNumber(flag: string, text: string): number {
-  if (!/^[0-9]{1,15}$/.test(text)) throw new CodedError('invalid', `${flag} ${text}: write a whole number`);
+  if (!/^[0-9]{1,15}$/.test(text)) throw new CodedError('invalid', `${flag} ${text}: must be a whole number`);
   return Number(text);
 }
 

@@ -81,8 +81,8 @@ export function adviseOnMistakes(command: Command, path = command.name()): void 
     .filter((one) => one.name() !== 'help');
   const form =
     commands.length === 0
-      ? `write: ${path} ${command.usage()}`
-      : `there are: ${commands.map((one) => one.name()).join(', ')}`;
-  command.showHelpAfterError(`(${form}; ${path} --help says more)`);
+      ? `usage: ${path} ${command.usage()}`
+      : `commands: ${commands.map((one) => one.name()).join(', ')}`;
+  command.showHelpAfterError(`(${form}; see ${path} --help)`);
   for (const one of commands) adviseOnMistakes(one, `${path} ${one.name()}`);
 }

@@ -13,11 +13,11 @@ const ANSWER_BYTES_MAX = 20_000_000;
 
 export async function readClosures(file: string): Promise<Pick<WrittenOut, 'closed'> & Partial<WrittenOut>> {
   const isAddress = /^(?:https?|webcals?):\/\//i.test(file);
-  const what = isAddress ? `the answer of ${hostOf(file)}` : file === '-' ? 'the input' : file;
+  const what = isAddress ? `the response from ${hostOf(file)}` : file === '-' ? 'the input' : file;
   const text = isAddress ? await download(file, what) : readText(file, 'calendar file');
   if (isICalendar(text)) return closuresOf(text, what, { zones: createIntlZones(), nowMs: Date.now() });
   const foreign = text.trimStart().startsWith('<') ? describeForeign(text) : undefined;
-  if (foreign !== undefined) throw new CodedError('invalid', `${what} is no calendar: it looks like ${foreign}`);
+  if (foreign !== undefined) throw new CodedError('invalid', `${what} is not a calendar: it looks like ${foreign}`);
   if (text.trim() === '')
     throw new CodedError('invalid', `${what} is empty, and a calendar needs closed days or hours`);
   const closed = text.split(/\r\n?|\n/);
@@ -39,7 +39,7 @@ export async function readClosures(file: string): Promise<Pick<WrittenOut, 'clos
 /** Errors show only the host, because the URL of a private calendar is a secret. */
 function hostOf(address: string): string {
   if (URL.canParse(address)) return new URL(address).host;
-  throw new CodedError('invalid', `${address} is no address of a calendar`);
+  throw new CodedError('invalid', `${address} is not a valid calendar URL`);
 }
 
 /** `webcal:` URLs are fetched over HTTPS. */
@@ -48,7 +48,7 @@ async function download(address: string, what: string): Promise<string> {
   const headers = takeLogin(url);
   try {
     const answer = await fetch(url, { headers, signal: AbortSignal.timeout(ANSWER_MS_MAX) });
-    if (!answer.ok) throw new CodedError('invalid', `${what} is ${answer.status}: does it need a login?`);
+    if (!answer.ok) throw new CodedError('invalid', `${what} has status ${answer.status}: does it need a login?`);
     const bytes: Uint8Array[] = [];
     let size = 0;
     for await (const part of answer.body ?? []) {

@@ -28,7 +28,7 @@ export function clusterCommands(): Command {
       const shown = table(['NAME', 'ROLE', 'STATUS', 'SLOTS', 'TAGS', 'ADDRESS', 'VERSION'], rows, 'no members');
       // Only a leader detects failed nodes.
       const isLed = members.some((member) => member['is_leader'] === true);
-      return isLed ? shown : `${shown}no server leads: the status is what the last leader knew\n`;
+      return isLed ? shown : `${shown}there is no leader: the status may be out of date\n`;
     },
   );
 

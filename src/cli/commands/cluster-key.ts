@@ -44,7 +44,7 @@ function makeKey(file: string | undefined): string {
     writeFileSync(file, key, { mode: 0o600, flag: 'wx' });
   } catch (cause) {
     const isThere = (cause as NodeJS.ErrnoException).code === 'EEXIST';
-    const why = isThere ? 'is there already, and a cluster may need it: nothing was changed' : 'cannot be written';
+    const why = isThere ? 'already exists and may be in use by a cluster: nothing was changed' : 'cannot be written';
     throw new CodedError('invalid', `${file} ${why}`, { cause });
   }
   return (

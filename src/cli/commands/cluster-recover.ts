@@ -33,7 +33,8 @@ export function addRecoverCommand(cluster: Command): void {
 }
 
 async function recover({ dataDir, json = false }: RecoverFlags, version: string): Promise<string> {
-  if (dataDir === undefined) throw new CodedError('invalid', '--data-dir is missing: name the directory of the server');
+  if (dataDir === undefined)
+    throw new CodedError('invalid', '--data-dir is required: specify the data directory of the server');
   const [{ recoverServer }, { openSystemDisk }, { KNOWN_LEVEL }, { existsSync }] = await Promise.all([
     import('../../node/recover-server.ts'),
     import('../../store/system-disk.ts'),

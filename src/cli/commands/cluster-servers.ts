@@ -94,7 +94,7 @@ async function untilStarted({ ask, note }: Session, name: string, { operation }:
     if (view === undefined) return;
     const servers = [...(view['waiting'] as readonly Fields[]), ...(operation === 'server-add' ? serversOf(view) : [])];
     if (servers.some((server) => server['name'] === name || String(server['node']).startsWith(name))) return;
-    if (!isNoted) note(`${name} is not heard yet: waits ${START_MS / 1_000} s for its start`);
+    if (!isNoted) note(`${name} has not been discovered yet: waiting up to ${START_MS / 1_000} s for it to start`);
     await pause(POLL_MS);
   }
 }
@@ -127,7 +127,7 @@ async function untilRole(
     if (Date.now() > endMs) {
       throw new CodedError(
         'deadline',
-        `${name} is not there after ${WAIT_MS / 60_000} min (${line}): the cluster goes on trying`,
+        `${name} has not joined after ${WAIT_MS / 60_000} min (${line}): the cluster keeps trying`,
       );
     }
     await pause(POLL_MS);
@@ -136,11 +136,11 @@ async function untilRole(
 
 function progressOf(name: string, server: Fields | undefined, view: Fields): string {
   if (server === undefined) return `${name} is being added`;
-  if (server['alive'] !== true) return `${name} is being told that it belongs to the cluster`;
-  if (server['replication'] === 'snapshot') return `${name} is getting the state`;
+  if (server['alive'] !== true) return `${name} is being notified of its membership`;
+  if (server['replication'] === 'snapshot') return `${name} is receiving a snapshot`;
   const behind = Number(view['last_index']) - Number(server['match_index']);
-  if (behind > 0) return `${name} lacks ${behind} entries of the log`;
-  return `${name} has the log: the servers agree on its vote`;
+  if (behind > 0) return `${name} is ${behind} log entries behind`;
+  return `${name} has caught up: waiting for the membership change to commit`;
 }
 
 function describeCluster(view: Fields): string {

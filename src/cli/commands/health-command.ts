@@ -29,7 +29,7 @@ export function healthCommand(): Command {
 
 const AGENT_ADVICE =
   'if this is an agent: it serves no HTTP unless it was started with --http-addr, such as 127.0.0.1:8080; ' +
-  'a server tells whether the agent is alive: carillon cluster members --url http://SERVER:8080';
+  'to check the agent through a server: carillon cluster members --url http://SERVER:8080';
 
 function withAgentAdvice(error: unknown, url: string): unknown {
   if (!(error instanceof CodedError) || !/^http/i.test(url)) return error;
@@ -70,7 +70,7 @@ function readProbe({ status, text }: ClientReply): Health {
   if (!isHealthy && lines.at(-1) !== 'not ready') {
     throw new CodedError(
       'invalid',
-      `the answer says nothing of health (status ${status}): does --url lead to Carillon?`,
+      `the response is not a health report (status ${status}): does --url lead to Carillon?`,
     );
   }
   const issues = lines.filter((line) => line.startsWith('[-] ')).map((line) => `  ${issueText(line.slice(4))}\n`);

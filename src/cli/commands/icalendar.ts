@@ -101,7 +101,7 @@ function eventsIn(ical: Ical, text: string, what: string, toMs: number): readonl
         });
     });
   } catch (cause) {
-    throw new CodedError('invalid', `${what} is no iCalendar file: ${messageOf(cause)}`, { cause });
+    throw new CodedError('invalid', `${what} is not an iCalendar file: ${messageOf(cause)}`, { cause });
   }
 }
 
@@ -158,7 +158,7 @@ interface Times {
 }
 
 function* timesOf(event: Event, toMs: number): Iterable<Times> {
-  if (event.startDate === null || event.startDate === undefined) throw new Error('it has no begin (DTSTART)');
+  if (event.startDate === null || event.startDate === undefined) throw new Error('it has no start (DTSTART)');
   if (!event.isRecurring()) {
     if (!isCancelled(event)) yield { start: event.startDate, end: event.endDate, item: event };
     return;

@@ -30,10 +30,10 @@ export function writeImported(
   for (const note of all)
     voice.warn(`${placeText(source, note)}${note.isLeftOut === true ? 'left out: ' : ''}${note.text}`);
   for (const { file } of gone.filter((job) => flags.prune !== true || !removeFile(job)))
-    voice.warn(`${file}: the line of this job has gone from the crontab, and the job stays: --prune deletes its file`);
+    voice.warn(`${file}: this job is no longer in the crontab, but its file was kept: --prune deletes its file`);
   if (flags.prune === true && gone.length > 0)
     voice.note(
-      `deleted, since their lines have gone: ${counted(gone.length, 'file')}; to remove their jobs: carillon apply -f ${out} --prune --label '${LABEL}=${crontab}'`,
+      `deleted because their crontab entries were removed: ${counted(gone.length, 'file')}; to remove their jobs: carillon apply -f ${out} --prune --label '${LABEL}=${crontab}'`,
     );
   const leftOut = notes.filter((note) => note.isLeftOut === true).length;
   const next = jobs.length === 0 || out === undefined ? '' : `; carillon plan -f ${out} shows what they would change`;
@@ -74,7 +74,7 @@ function writeFiles(out: string, jobs: readonly ImportedJob[], { json, overwrite
       const names = changed.map(({ path }) => path).join(', ');
       throw new CodedError(
         'conflict',
-        `nothing is written, for these files have other content: ${names}; --overwrite replaces them`,
+        `nothing was written because these files differ: ${names}; --overwrite replaces them`,
       );
     }
     for (const { path, text } of files) writeFileSync(path, text);

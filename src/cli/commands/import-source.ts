@@ -24,7 +24,7 @@ async function download(source: string): Promise<string> {
   try {
     const answer = await fetch(url, { headers, signal: AbortSignal.timeout(ANSWER_MS_MAX) });
     if (answer.ok) return await answer.text();
-    throw new CodedError('invalid', `${url} answers with ${answer.status}: is it a server of Dkron?`);
+    throw new CodedError('invalid', `${url} responded with status ${answer.status}: is it a Dkron server?`);
   } catch (cause) {
     if (cause instanceof CodedError) throw cause;
     throw new CodedError('invalid', `no answer from ${url}: ${messageOf((cause as Error).cause ?? cause)}`, { cause });

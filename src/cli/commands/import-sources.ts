@@ -53,10 +53,10 @@ export async function importFrom(source: Source, file: string, flags: SourceFlag
   const { jobs: named, gone, taken } = matchFormer({ ...found, jobs }, former);
   if (taken.length > 0) {
     const files = taken.map((job) => job.file).join(', ');
-    const advice = 'name the machine of this one with --host, or write into another directory';
+    const advice = 'use --host to prefix the job names, or write to another directory';
     throw new CodedError(
       'conflict',
-      `nothing is written, for these files hold jobs of another crontab: ${files}; ${advice}`,
+      `nothing was written because these files contain jobs from another crontab: ${files}; ${advice}`,
     );
   }
   const checked = checkJobs({ ...found, jobs: named }, { zones, nowMs: Date.now() });
@@ -68,8 +68,8 @@ function fromCrontab(file: string, { userColumn, timezone, tag, ...flags }: Cron
   const commands = readCrontabLines(text).entries.map(({ command }) => command);
   const hasUsers = userColumn ?? hasUserColumn(file, text, commands);
   if (hasUsers === undefined) {
-    const message = 'its lines may name a user before the command';
-    throw new CodedError('invalid', `crontab ${file}: ${message}: say --user-column or --no-user-column`);
+    const message = 'cannot tell whether it has a user column';
+    throw new CodedError('invalid', `crontab ${file}: ${message}: pass --user-column or --no-user-column`);
   }
   // Cron stores user crontabs here, named after their owner.
   const [, owner] = /^\/var\/spool\/cron\/(?:crontabs\/|tabs\/)?([^/]+)$/.exec(file) ?? [];

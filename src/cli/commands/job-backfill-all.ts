@@ -25,7 +25,7 @@ export async function fillAll(session: Session, flags: Flags, parallel: number):
   mustNotBeTooMany(count, `${lines.length} jobs have`);
   const others = othersText(found);
   const what =
-    count === 0 ? 'nothing to fill' : `to be filled: ${counted(count, 'time')} of ${counted(lines.length, 'job')}`;
+    count === 0 ? 'nothing to backfill' : `to backfill: ${counted(count, 'time')} of ${counted(lines.length, 'job')}`;
   if (!isJson) note(`${what}${others === '' ? '' : `; ${others}`}`);
   if (flags.dryRun === true) {
     if (isJson)
@@ -40,9 +40,8 @@ export async function fillAll(session: Session, flags: Flags, parallel: number):
   const held = lines.filter(({ paused }) => paused !== null);
   held.forEach(leaveOut);
   if (held.length > 0) {
-    const advice =
-      'end the pause first (carillon job resume), then repeat the command; a job that is named runs all the same';
-    note(`${held.length} of these jobs are paused now, and left out: ${advice}`);
+    const advice = 'resume them (carillon job resume) and repeat the command, or backfill them by name';
+    note(`${held.length} of these jobs are paused and will be skipped: ${advice}`);
   }
   let exitCode = 0;
   const fillJob = async (line: MissedLine): Promise<void> => {

@@ -74,12 +74,12 @@ async function fill(session: Session, name: string | undefined, flags: BackfillF
   const { label, all, missing, from, to } = flags;
   // --label may be combined with --all, and narrows it.
   if ([name, label ?? all].filter((one) => one !== undefined).length !== 1)
-    throw new CodedError('invalid', 'say which jobs are meant: give a name, --label or --all');
+    throw new CodedError('invalid', 'specify either a job name, or --label or --all');
   const parallel = readParallel(flags.parallel);
   const [first, last] = [readTime('--from', from ?? (missing === true ? '24h' : '')), to && readTime('--to', to)];
   if (name === undefined) {
     if (missing === true) return fillAll(session, flags, parallel ?? 10);
-    throw new CodedError('invalid', 'with --all and --label only times that did not run are filled: add --missing');
+    throw new CodedError('invalid', '--all and --label require --missing');
   }
   const { zone, created_at: created } = parseReply(await session.ask({ operation: 'get', name }));
   const nowMs = Date.now();
@@ -87,7 +87,7 @@ async function fill(session: Session, name: string | undefined, flags: BackfillF
   const shown = (instantMs: number) => shownTime(instantMs, String(zone));
   const fromMs = first(clock);
   const endMs = last ? last(clock) : nowMs;
-  if (endMs < fromMs) throw new CodedError('invalid', `--to ${to}: a time at or after --from ${from} is allowed`);
+  if (endMs < fromMs) throw new CodedError('invalid', `--to ${to}: must not be before --from ${from}`);
   const stretch = { fromMs, toMs: Math.min(endMs, nowMs) };
   const stretchText = `from ${shown(fromMs)} to ${shown(stretch.toMs)}`;
   const { times, others } =
@@ -99,11 +99,11 @@ async function fill(session: Session, name: string | undefined, flags: BackfillF
       missing === true
         ? `job ${name} has missed no time ${stretchText}`
         : await noTimesText(session, name, stretchText);
-    if (!session.isJson) session.note(`nothing to fill: ${none}`);
+    if (!session.isJson) session.note(`nothing to backfill: ${none}`);
     return 0;
   }
   const left = others === '' ? '' : `; ${others}`;
-  if (!session.isJson) session.note(`to be filled: ${counted(times.length, 'time')} of job ${name}${left}`);
+  if (!session.isJson) session.note(`to backfill: ${counted(times.length, 'time')} of job ${name}${left}`);
   if (flags.dryRun === true) {
     for (const time of times) session.print(lineOf(session, { scheduled_at: time }, shown(Date.parse(time))));
     return 0;
@@ -122,7 +122,7 @@ function lineOf({ isJson }: Session, document: Document, text: string): string {
 function readParallel(text: string | undefined): number | undefined {
   const parallel = text === undefined ? undefined : wholeNumber('--parallel', text);
   if (parallel !== undefined && (parallel < 1 || parallel > PARALLEL_MAX))
-    throw new CodedError('invalid', `--parallel ${text}: 1 to ${PARALLEL_MAX} are allowed`);
+    throw new CodedError('invalid', `--parallel ${text}: must be between 1 and ${PARALLEL_MAX}`);
   return parallel;
 }
 
@@ -132,7 +132,7 @@ function readTime(flag: string, text: string): (clock: WallClock) => number {
   if (time !== undefined) return time;
   throw new CodedError(
     'invalid',
-    `${flag} ${text || 'is missing'}: write 24h for a day ago, yesterday, 18:00 for the last one on the job's clock, or 2026-12-01T00:00:00Z`,
+    `${flag} ${text || 'is missing'}: write 24h for a day ago, yesterday, 18:00 (in the job's time zone), or 2026-12-01T00:00:00Z`,
   );
 }
 
@@ -153,5 +153,5 @@ async function missingTimes(
 
 async function noTimesText({ ask }: Session, name: string, stretch: string): Promise<string> {
   const { meaning } = parseReply(await ask({ operation: 'preview', name }));
-  return `job ${name} has no nominal time ${stretch}; it runs ${textOf(meaning)}`;
+  return `job ${name} has no scheduled time ${stretch}; it runs ${textOf(meaning)}`;
 }

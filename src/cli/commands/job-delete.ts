@@ -16,7 +16,7 @@ export function addDelete(job: Command): void {
       const nodes = busy === undefined ? [] : busyNodes(parseItems(busy), name);
       const reply = await ask({ operation: 'delete', name });
       print(isJson ? `${reply.text}\n` : `job ${name} is deleted\n`);
-      if (nodes.length > 0) warn(`what runs of it goes on, and ends by itself, on ${nodes.join(', ')}`);
+      if (nodes.length > 0) warn(`running attempts continue until they finish, on ${nodes.join(', ')}`);
     }),
   );
 }

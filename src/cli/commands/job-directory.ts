@@ -40,7 +40,7 @@ export async function findJobs(paths: readonly string[]): Promise<Found> {
       const name = String(found.document['name']);
       const other = jobs.get(name);
       if (other === undefined) jobs.set(name, found);
-      else faults.push(`${await whereIs(found)}: job ${name} is there already, in ${await whereIs(other)}`);
+      else faults.push(`${await whereIs(found)}: job ${name} is already defined in ${await whereIs(other)}`);
     }
   }
   return { jobs: [...jobs.values()], hasLists, faults, ignored, warnings };

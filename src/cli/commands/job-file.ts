@@ -26,7 +26,7 @@ export async function jobDocuments(file: string | undefined, flags: PutFlags): P
   const hasFlags = Object.keys(fields).length > 0;
   if (file === undefined) {
     if (hasFlags) return [whole(withoutRemoved({ document: {}, fields }).fields)];
-    const message = 'no job: name a file, - for standard input, or flags such as --name and --schedule';
+    const message = 'no job given: specify a file, - for standard input, or flags such as --name and --schedule';
     throw new CodedError('invalid', message);
   }
   const values = await readValues(file, flags);
@@ -38,13 +38,13 @@ export async function jobDocuments(file: string | undefined, flags: PutFlags): P
     return [changed(document, fields)];
   }
   if (fields['name'] !== undefined)
-    throw new CodedError('invalid', `job file ${file} holds a list: --name cannot be meant for all its jobs`);
+    throw new CodedError('invalid', `job file ${file} contains a list: --name cannot be used with several jobs`);
   const documents = values.flat().map((item, place) => readDocument(`job file ${file}, job ${place + 1}`, item));
   return parentsFirst(hasFlags ? documents.map((document) => changed(document, fields)) : documents);
 }
 
 /** Hint for an unquoted schedule, whose remaining words look like file arguments. */
-export const QUOTE_SCHEDULE = "a schedule with blanks needs quotes, as in --schedule '@every 5m'";
+export const QUOTE_SCHEDULE = "a schedule with spaces must be quoted, as in --schedule '@every 5m'";
 
 /**
  * Merges flags into a document. Existing `executor_config` options are kept when the flags replace only the command, or
@@ -90,7 +90,7 @@ async function readValues(file: string, { name, schedule, json = false }: PutFla
     return parsed.map(({ value }) => value);
   } catch (cause) {
     if (!(cause instanceof CodedError) || schedule === undefined) throw cause;
-    const hint = name === undefined ? `the name of a job goes into a flag: --name ${file}` : QUOTE_SCHEDULE;
+    const hint = name === undefined ? `to set the job name, use --name ${file}` : QUOTE_SCHEDULE;
     throw new CodedError(cause.code, `${cause.message}; ${hint}`, { cause });
   }
 }
@@ -145,5 +145,5 @@ function withoutRemoved({ document, fields }: Changed): Changed {
 function missing(document: Document, field: string, name: string, known: readonly string[]): CodedError {
   const has = known.length === 0 ? 'none' : known.join(', ');
   const job = typeof document['name'] === 'string' ? `job ${document['name']}: ` : '';
-  return new CodedError('invalid', `${job}${field} has no ${withNearestName(name, known)} to take away; it has ${has}`);
+  return new CodedError('invalid', `${job}${field} has no ${withNearestName(name, known)} to remove; it has ${has}`);
 }

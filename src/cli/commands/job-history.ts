@@ -99,7 +99,8 @@ function printOutput(row: Row, print: (text: string) => void): void {
   print(`${outputText([{ node: textOf(row['node_name']), output: text }])}${ending}`);
   if (cut !== undefined) process.stderr.write(`${textOf(row['id'])}: ${cut}\n`);
   // Otherwise the empty output would suggest that the job prints nothing.
-  if (textOf(row['outcome']) === '-') process.stderr.write(`${textOf(row['id'])}: runs; its output comes at its end\n`);
+  if (textOf(row['outcome']) === '-')
+    process.stderr.write(`${textOf(row['id'])}: still running; its output is shown when it finishes\n`);
 }
 
 interface FiresFlags extends ClientFlags {

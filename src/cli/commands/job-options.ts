@@ -79,7 +79,7 @@ export function fieldsOf(flags: JobFlags): Record<string, unknown> {
     if (given === undefined) continue;
     // Node replaces invalid UTF-8 in arguments with U+FFFD.
     if (JSON.stringify(given).includes('\ufffd')) {
-      const remedy = 'use a terminal of UTF-8, or put the job from a file';
+      const remedy = 'use a UTF-8 terminal, or read the job from a file';
       throw new CodedError('invalid', `--${name} ${JSON.stringify(given)}: its text is not UTF-8; ${remedy}`);
     }
     fields[json] = fieldValue(`--${name}`, placeholder, given);

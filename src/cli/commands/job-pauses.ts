@@ -32,7 +32,7 @@ export async function withSharedPauses(
     const of = label === null ? { all: 'true' } : metadataQuery([textOf(label)]);
     await ask({ operation: 'pause', query: { ...of, ...pauseQuery(pause) } });
     const flags = label === null ? '--all' : `--label ${textOf(label)}`;
-    note(`${pauseText(pause)}, as where they come from; to resume them: carillon job resume ${flags}${where}`);
+    note(`${pauseText(pause)}, as in the source cluster; to resume them: carillon job resume ${flags}${where}`);
   }
   return new Set(paused.filter((document) => !shared.includes(document)));
 }

@@ -76,7 +76,7 @@ async function faultsOf({ found, planned: { name, problem, changes = [] } }: Pla
   const moved = changes.find(({ field, before, after }) => field === `metadata.${LABEL}` && before && after);
   if (moved !== undefined)
     return [
-      `${await whereIs(found)}: job ${textOf(name)} is there already, and comes from the crontab ${textOf(moved.before)}, not ${textOf(moved.after)}: import this one with --host, or delete that job first`,
+      `${await whereIs(found)}: job ${textOf(name)} already exists and comes from the crontab ${textOf(moved.before)}, not ${textOf(moved.after)}: import this one with --host, or delete that job first`,
     ];
   if (problem === undefined) return [];
   const { detail, errors = [] } = problem;
@@ -103,7 +103,7 @@ async function parentFaults(planned: readonly PlacedPut[], removals: readonly Do
     const isRing = isStoredRing || ancestorsOf(found.document, inFiles).has(name);
     for (const parent of parentsIn(found.document)) {
       const fault = known.has(parent) ? undefined : 'there is no such job, neither here nor in the cluster';
-      const ring = isRing ? 'the jobs descend from each other' : undefined;
+      const ring = isRing ? 'the dependencies form a cycle' : undefined;
       const reason = removed.has(parent) ? 'that job would be removed' : (fault ?? ring);
       if (reason !== undefined)
         faults.push(`${await whereIs(found, field)}: job ${name}: ${field} ${parent}: ${reason}`);
@@ -136,7 +136,7 @@ async function findRemovals(
   const faults = removals.flatMap(({ name, dependent_jobs: children }) => {
     const left = ((children ?? []) as readonly string[]).filter((child) => !gone.has(child) && !names.has(child));
     if (left.length === 0) return [];
-    return [`job ${textOf(name)} cannot be removed: ${left.join(', ')} would lose the parent, and has not the label`];
+    return [`job ${textOf(name)} cannot be removed: ${left.join(', ')} depends on it and would not be pruned`];
   });
   return { removals, faults };
 }

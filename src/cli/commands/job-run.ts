@@ -114,7 +114,7 @@ async function runJob(session: Session, name: string, flags: RunFlags): Promise<
   const timeoutMs = readTimeout(flags.timeout);
   const isLive = flags.follow === true || (process.stdout.isTTY === true && !session.isJson);
   if (flags.again === true && flags.requestId === undefined)
-    throw new CodedError('invalid', '--again needs --request-id: it tries the run of that id once more');
+    throw new CodedError('invalid', '--again requires --request-id');
   const mayBeThere = flags.requestId !== undefined || flags.key !== undefined;
   const isNamed = flags.wait && (isLive || flags.stopOnInterrupt === true || mayBeThere);
   const job = isNamed || flags.payload !== undefined ? parseReply(await session.ask({ operation: 'get', name })) : {};
@@ -140,7 +140,7 @@ function newsText(flags: RunFlags, { begins_at: begins }: RunAnswer, zone: unkno
   const { onSameKey = 'keep', at, delay } = flags;
   const until = begins === undefined ? '' : ` until ${shownTime(Date.parse(begins), zone as string | undefined)}`;
   const hasNews = onSameKey !== 'keep' && changeOf(flags).body !== undefined;
-  const given = hasNews ? 'it begins with what this call gives it' : 'it begins with what it was given before';
+  const given = hasNews ? 'it will start with the new input' : 'it will start with its original input';
   const isTimeKept = onSameKey !== 'postpone' && (at ?? delay) !== undefined && begins !== undefined;
   return `${until}: ${given}${isTimeKept ? '; to move it to another time: --on-same-key postpone' : ''}`;
 }
@@ -158,7 +158,7 @@ async function beginOnce(session: Session, call: RunCall, flags: RunFlags): Prom
   const hasFailed = isFinished(state as RunState) && state !== 'succeeded';
   if (again === true && hasFailed) return begin(session, call, { again: id });
   const advice = hasFailed ? '; to run the job once more, add --again' : '';
-  session.note(`run ${id} was begun earlier under this request id, and is ${state}${advice}`);
+  session.note(`run ${id} was already started with this request ID, and is ${state}${advice}`);
   return begun;
 }
 
@@ -188,7 +188,7 @@ async function followRun(session: Session, call: RunCall, flags: RunFlags, isLiv
     return await (isLive ? watchRun(patient, id, flags.timeout) : waitForRun(patient, id, flags.timeout));
   } catch (cause) {
     if (!(cause instanceof CodedError) || cause.code === 'deadline' || isOfOneRequest(cause)) throw cause;
-    const text = `${cause.message}\nrun ${id} goes on, unless it has ended; to wait for it: carillon run wait ${id}`;
+    const text = `${cause.message}\nrun ${id} may still be running; to wait for it: carillon run wait ${id}`;
     throw new CodedError(cause.code, text, { cause });
   }
 }
@@ -231,7 +231,7 @@ function hasDelay(written: unknown): boolean {
 function runIn(reply: ClientReply): RunAnswer {
   const run = parseReply(reply, parseExactly)['run'] as RunAnswer | undefined;
   if (run !== undefined) return run;
-  throw new CodedError('invalid', 'the answer names no run: does --url lead to a Carillon server?');
+  throw new CodedError('invalid', 'the response contains no run: does --url lead to a Carillon server?');
 }
 
 function termsOf({ at, delay, key, onSameKey, keyFor, concurrencyKey, priority }: TermFlags) {
@@ -260,8 +260,8 @@ export function changeOf(
 function mayGoOn(name: string, cause: unknown): unknown {
   const isUnknown = cause instanceof CodedError && (cause.code === 'outcome-unknown' || cause.code === 'deadline');
   if (!isUnknown) return cause;
-  const look = `look at it, at any server that is up, with: carillon job executions ${name}`;
-  const text = `${cause.message}\nthe run of job ${name} may have begun, and goes on then; ${look}`;
+  const look = `check on any available server with: carillon job executions ${name}`;
+  const text = `${cause.message}\nthe run of job ${name} may have started anyway; ${look}`;
   return new CodedError(cause.code, text, { cause });
 }
 
@@ -270,8 +270,8 @@ function interrupt({ note, where, isJson }: Session, name: string, id?: string):
   // The newline moves past the terminal's ^C.
   const text =
     id === undefined
-      ? `the run of job ${name} goes on, if it had begun; look at it with: carillon job executions ${name}${where}`
-      : `run ${id} goes on; to see what it prints: carillon run logs ${id} -f${where}`;
+      ? `the run of job ${name} continues if it had started; check with: carillon job executions ${name}${where}`
+      : `run ${id} continues; to see its output: carillon run logs ${id} -f${where}`;
   note(`${isJson ? '' : '\n'}${text}`);
   process.exit(INTERRUPTED);
 }
@@ -285,12 +285,12 @@ async function goesOn(
   const look = `carillon run logs ${run.id} -f`;
   const now = isOver ? await runNow(session, name, run) : run;
   if (isOver && now.state === 'pending') {
-    const words = `has not begun within ${flags.timeout}: it ${waitText(now, session.where)}`;
+    const words = `has not started within ${flags.timeout}: it ${waitText(now, session.where)}`;
     throw new CodedError('deadline', `run ${run.id} of job ${name} ${words}`);
   }
   const words = isOver
-    ? `has not ended within ${flags.timeout}: it goes on; look at it with: ${look}${session.where}`
-    : `has not ended, and the server that was asked stops: it goes on; ask another server with: ${look}`;
+    ? `has not finished within ${flags.timeout} and continues; follow it with: ${look}${session.where}`
+    : `continues, but this server is shutting down; follow it on another server with: ${look}`;
   throw new CodedError('deadline', `run ${run.id} of job ${name} ${words}`);
 }
 

@@ -65,6 +65,6 @@ export function versionOf(document: Document, stored: Document | undefined): str
 /** Adds advice to a version conflict error. */
 export function changedError({ code, message }: CodedError, document: Document | undefined, where: string): CodedError {
   const again = `carillon job get ${textOf(document?.['name'])} --json${where} | … | carillon job put -${where}`;
-  const advice = 'To replace it all the same, name a file in place of -. To change it as it is now';
+  const advice = 'To overwrite it anyway, pass a file instead of -. To edit the current version';
   return new CodedError(code, `${message}: nothing was stored. ${advice}: ${again}`);
 }

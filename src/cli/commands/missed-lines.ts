@@ -72,9 +72,9 @@ function alsoOf({ paused, restored, skipped }: MissedFlags): string | undefined 
 export function othersText(lines: readonly MissedLine[]): string {
   const sum = (kind: keyof MissedLine['others']) => lines.reduce((total, { others }) => total + others[kind], 0);
   const texts = [
-    [sum('paused'), '--paused', 'that a pause has skipped'],
+    [sum('paused'), '--paused', 'skipped by a pause'],
     [sum('restored'), '--restored', 'between a backup and its restore, which may have run'],
-    [sum('skipped'), '--skipped', 'that were not to run'],
+    [sum('skipped'), '--skipped', 'skipped on purpose'],
   ] as const;
   return texts.flatMap(([count, flag, which]) => (count === 0 ? [] : [`${flag} adds ${count} ${which}`])).join('; ');
 }

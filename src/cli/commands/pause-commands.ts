@@ -40,7 +40,7 @@ export function addPauseCommands(job: Command): void {
       ({ reason, until, label, all }, name) => {
         // --label may be combined with --all, and narrows it.
         if ([name, label ?? all].filter((one) => one !== undefined).length !== 1)
-          throw new CodedError('invalid', 'say which jobs are meant: give names, --label or --all');
+          throw new CodedError('invalid', 'specify either job names, or --label or --all');
         return {
           operation: command === pause ? 'pause' : 'resume',
           ...(name === undefined ? {} : { name }),
@@ -114,7 +114,7 @@ async function openRunsText(session: Session, name: string | undefined, label: s
   const found = await askPages(session, { operation: 'run-list', query }, RUNS_MAX).catch((error: unknown) => {
     if (!(error instanceof CodedError)) throw error;
     // The pause itself has succeeded.
-    session.note(`the open runs could not be counted: ${error.message}`);
+    session.note(`the active runs could not be counted: ${error.message}`);
   });
   const items = found?.items ?? [];
   const held = items.filter(({ state, next_try_at: next }) => state === 'pending' || typeof next === 'string').length;

@@ -90,7 +90,7 @@ export function filesCommand(name: string, description: string): Command {
 /** A saved plan is complete, so the flags that select files are rejected. */
 function savedPlan(path: string, { file, prune, label }: PlanFlags, others: readonly string[]): JobPlan {
   if ([file, prune, label].every((flag) => flag === undefined) && others.length === 0) return readPlan(path);
-  throw new CodedError('invalid', '--plan says which jobs to store and remove: leave out -f, --prune and --label');
+  throw new CodedError('invalid', '--plan cannot be used with -f, --prune or --label');
 }
 
 /** Sorts line 9 before line 10. */
@@ -104,7 +104,7 @@ export async function planFiles(
   undone = 'stored',
 ): Promise<JobPlan | undefined> {
   const paths = [...(flags.file ?? []), ...others];
-  if (paths.length === 0) throw new CodedError('invalid', 'no files: name a directory, as in -f jobs');
+  if (paths.length === 0) throw new CodedError('invalid', 'no files given: specify a directory, as in -f jobs');
   const labels = labelsOf(flags);
   const found = await findJobs(paths);
   noteIgnored(session, found);
@@ -115,7 +115,7 @@ export async function planFiles(
   const faults = [...found.faults, ...plan.faults].sort(byPlace.compare);
   for (const fault of faults) session.fail(new CodedError('invalid', fault));
   if (faults.length > 0) {
-    session.note(`${faults.length} ${faults.length === 1 ? 'fault' : 'faults'}: nothing was ${undone}`);
+    session.note(`${faults.length} ${faults.length === 1 ? 'error' : 'errors'}: nothing was ${undone}`);
     return undefined;
   }
   tellOf(session, plan, labels);
@@ -127,8 +127,8 @@ function labelsOf({ prune = false, label: labels = [] }: PlanFlags): readonly st
   if (wrong !== undefined) throw new CodedError('invalid', `--label ${wrong}: write name=value`);
   if (prune === labels.length > 0) return prune ? labels : undefined;
   const message = prune
-    ? '--prune needs a label, and removes jobs with that label only: --prune --label team=db'
-    : '--label says which jobs --prune may remove: add --prune, or leave it out';
+    ? '--prune requires --label and removes only jobs with that label, as in --prune --label team=db'
+    : '--label can only be used with --prune';
   throw new CodedError('invalid', message);
 }
 
@@ -155,7 +155,7 @@ function tellOf({ warn, note, where }: Session, { puts, kept }: JobPlan, labels:
   for (const [warning, names] of warned)
     warn(`${names.length === 1 ? `job ${names[0]}` : `${names.length} jobs (${shown(names)})`}: ${warning}`);
   if (kept.length > 0)
-    note(`disabled by an operator, and left so: ${shown(kept)}; to end that: carillon job enable NAME${where}`);
+    note(`disabled by an operator and left disabled: ${shown(kept)}; to enable: carillon job enable NAME${where}`);
   const strangers = puts.filter(({ found: { document } }) => {
     const metadata = new Map(Object.entries(document['metadata'] ?? {}));
     return labels.some((label) => {
@@ -202,5 +202,5 @@ function writePlan(path: string, { puts, removals, ...plan }: JobPlan): void {
 function readPlan(path: string): JobPlan {
   const saved = parseJsonText(readText(path, 'plan'), `plan ${path}`) as Json;
   if (isJsonMap(saved) && saved['carillon_plan'] === FORMAT) return saved as unknown as JobPlan;
-  throw new CodedError('invalid', `plan ${path}: write it with carillon plan --out ${path}; job files go behind -f`);
+  throw new CodedError('invalid', `plan ${path}: write it with carillon plan --out ${path}; pass job files with -f`);
 }

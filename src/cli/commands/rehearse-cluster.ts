@@ -90,7 +90,7 @@ export interface History {
 export async function readHistory(session: Session, fromMs: number): Promise<History> {
   const query = { since: new Date(fromMs).toISOString(), state: 'succeeded' };
   const { items, next } = await askPages(session, { operation: 'run-list', query }, HISTORY_MAX);
-  if (next !== null) session.note(`how long jobs take is read from their newest ${items.length} runs`);
+  if (next !== null) session.note(`job durations are estimated from the latest ${items.length} runs`);
   return historyOf(items as readonly unknown[] as readonly Took[]);
 }
 

@@ -73,7 +73,7 @@ export function rehearseCommand(): Command {
       const lived = duration(rehearsed.untilMs - fromMs);
       throw new CodedError(
         'invalid',
-        `a rehearsal has ${RUNS_MAX} runs at most, and this one had them after ${lived}: shorten it with --last`,
+        `the rehearsal reached the limit of ${RUNS_MAX} runs after ${lived}: shorten it with --last`,
       );
     };
     const stored = jobsOf(cluster, untilMs);
@@ -108,7 +108,7 @@ function stretchOf({ last = LAST, until, without = [] }: RehearseFlags, { zones,
 function pastOf(flag: string, text: string, clock: { readonly nowMs: number; readonly zone: ZoneTable }): number {
   const atMs = past.read(text)?.(clock);
   if (atMs === undefined) throw new CodedError('invalid', `${flag} ${text}: write ${past.allowed}`);
-  if (atMs > clock.nowMs) throw new CodedError('invalid', `${flag} ${text}: this time is still to come`);
+  if (atMs > clock.nowMs) throw new CodedError('invalid', `${flag} ${text}: this time is in the future`);
   return atMs;
 }
 
@@ -117,7 +117,7 @@ const NAMES_MAX = 5;
 function noteUnknown({ note }: Session, history: History, jobs: Script['jobs']): void {
   const names = jobs.flatMap(({ job }) => (job.disabled || history.knows(job) ? [] : [job.name]));
   if (names.length === 0) return;
-  note(`no run has succeeded lately, so each is taken to last ${duration(UNKNOWN_MS)}: ${namesText(names)}`);
+  note(`no recent successful runs, so these jobs are assumed to take ${duration(UNKNOWN_MS)}: ${namesText(names)}`);
 }
 
 /** Warns about unscheduled jobs that a scheduled job depends on, directly or indirectly. */
@@ -133,7 +133,7 @@ function noteLeftOut({ note }: Session, jobs: Script['jobs']): void {
     if (isAwaited && parents.length === 0 && hasNoTimes) names.push(job.name);
   }
   if (names.length > 0)
-    note(`runs by hand and by events are left out, so nominal times wait in vain for: ${namesText(names)}`);
+    note(`manual and event-triggered runs are not simulated, so scheduled jobs wait in vain for: ${namesText(names)}`);
 }
 
 function namesText(names: readonly string[]): string {

@@ -33,14 +33,14 @@ export function restoreCommand(): Command {
     .addHelpText('after', '\nExample:\n  carillon restore carillon.backup');
   acts<RestoreFlags>(restore, async (session, { jobsOnly, replace }, file = '') => {
     if (replace === true && jobsOnly !== true)
-      throw new CodedError('invalid', '--replace is for --jobs-only: a whole backup goes into a new cluster');
+      throw new CodedError('invalid', '--replace can only be used with --jobs-only');
     const backup = await openBackup(file);
     if (jobsOnly === true) {
       const { restoreJobs } = await import('./restore-jobs.ts');
       return restoreJobs(session, backup, replace === true);
     }
     if (backup.head.isJobsOnly)
-      throw new CodedError('invalid', `${file} holds jobs alone: restore them with --jobs-only`);
+      throw new CodedError('invalid', `${file} contains only jobs: restore them with --jobs-only`);
     await restoreAll(session, backup);
     return 0;
   });
@@ -64,7 +64,7 @@ async function restoreAll(session: Session, { head, end, rows }: Backup): Promis
   const startedMs = performance.now();
   const begin = { step: 'begin', level: head.featureLevel, version: head.version };
   let progress = await whenFormed(() => send(begin));
-  if (progress.rows > 0) note(`goes on: the cluster has ${counted(progress.rows, 'row')} already`);
+  if (progress.rows > 0) note(`resuming: the cluster has ${counted(progress.rows, 'row')} already`);
   const counts = { jobs: 0, runs: 0, open: 0 };
   let toldMs = startedMs;
   for await (const part of stepsOf(rows(), counts)) {
@@ -92,7 +92,7 @@ async function tellClosedSecrets({ ask, warn, where }: Session): Promise<void> {
   if (closed.length === 0) return;
   const names = `${closed.slice(0, NAMES_MAX).join(', ')}${closed.length > NAMES_MAX ? ' …' : ''}`;
   warn(
-    `another cluster key encrypts the secrets of the backup, so jobs cannot open them: ${names}. Start the nodes with that ` +
+    `the secrets in the backup are encrypted with a different cluster key, so jobs cannot read them: ${names}. Start the nodes with that ` +
       `key, or set each again: carillon secret set NAME${where}`,
   );
 }

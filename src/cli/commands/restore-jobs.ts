@@ -41,9 +41,7 @@ export async function restoreJobs(session: Session, backup: Backup, isReplacing:
   }
   if (documents.length === 0) {
     session.note(
-      kept === 0
-        ? 'the backup has no jobs'
-        : 'all jobs of the backup are here already: --replace takes those of the backup',
+      kept === 0 ? 'the backup has no jobs' : 'all jobs in the backup already exist: use --replace to overwrite them',
     );
     return 0;
   }

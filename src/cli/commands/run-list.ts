@@ -58,7 +58,7 @@ export function addRunList(run: Command): void {
     const { items, next, text } = await askPages(session, { operation: 'run-list', query: listQuery(flags) }, limit);
     print(isJson ? `${text}\n` : runTable(items, Date.now()));
     if (!isJson && items.length === 0 && flags.node !== undefined) print(await unknownNodeText(ask, flags.node));
-    const way = items.length < limit ? 'older ones were not looked at; --job finds them' : '--limit shows them';
+    const way = items.length < limit ? 'older runs were not searched; use --job to find them' : '--limit shows them';
     if (next !== null) noteMore(session, `there may be more: ${way}`, flags.limit);
     return 0;
   });

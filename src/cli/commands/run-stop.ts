@@ -26,10 +26,12 @@ export function addRunStop(run: Command): void {
     .option('--key <key>', 'cancel the runs with this deduplication key, including delayed ones')
     .option('--job <name>', 'with --key: only runs of this job');
   acts<StopFlags>(stop, async (session, { key, job }, ...ids) => {
-    if ((key === undefined) === (ids.length === 0))
-      throw new CodedError('invalid', 'say which runs are meant: give ids or --key');
+    if ((key === undefined) === (ids.length === 0)) throw new CodedError('invalid', 'specify either run IDs or --key');
     if (key === undefined && job !== undefined)
-      throw new CodedError('invalid', `--job stands with --key; all runs of the job end with carillon job stop ${job}`);
+      throw new CodedError(
+        'invalid',
+        `--job can only be used with --key; to cancel all runs of the job, use carillon job stop ${job}`,
+      );
     return key === undefined ? stopRuns(session, ids) : stopKeyed(session, given({ key, job }));
   });
 }
@@ -37,7 +39,7 @@ export function addRunStop(run: Command): void {
 async function stopKeyed(session: Session, which: Readonly<Record<string, string>>): Promise<number> {
   const query = { ...which, state: OPEN.join(), consistent: 'true' };
   const { items } = await askPages(session, { operation: 'run-list', query }, STOPS_MAX);
-  if (items.length === 0) session.note(`no open run has the key ${which['key']}`);
+  if (items.length === 0) session.note(`no active run has the key ${which['key']}`);
   return stopRuns(
     session,
     items.map(({ id }) => textOf(id)),
@@ -69,7 +71,7 @@ export function addJobStop(job: Command): void {
       if (delayed || later.length === 0) return;
       const count = `${later.length === STOPS_MAX ? 'at least ' : ''}${counted(later.length, 'delayed run')}`;
       const way = `carillon job stop ${name} --delayed${session.where}`;
-      session.note(`${count} of job ${name} will begin all the same; to withdraw them: ${way}`);
+      session.note(`${count} of job ${name} will still start; to cancel them: ${way}`);
     });
     return Math.max(exitCode, ofNames);
   });

@@ -29,14 +29,14 @@ export function addRunWait(run: Command): void {
     // Check the address with a quick request first: a blocking one cannot tell a wrong address from a server restart.
     await session.ask({ operation: batch ? 'batch' : 'run-get', id });
     if (batch) return waitForBatch(session, id, timeout);
-    const advice = `run ${id} goes on, unless it has ended; to wait for it: carillon run wait ${id}`;
+    const advice = `run ${id} may still be running; to wait for it: carillon run wait ${id}`;
     return waitForRun(throughRestarts(session, advice), id, timeout);
   });
 }
 
 /** Returns the exit code. The server must already have responded once. */
 export async function waitForBatch(session: Session, id: string, timeout?: string): Promise<number> {
-  const advice = `the runs of batch ${id} go on, unless they have ended; to wait for them: carillon run wait --batch ${id}`;
+  const advice = `the runs of batch ${id} may still be running; to wait for them: carillon run wait --batch ${id}`;
   const { ask } = throughRestarts(session, advice);
   const untilMs = performance.now() + (timeout === undefined ? Number.POSITIVE_INFINITY : readTimeout(timeout));
   do {
@@ -50,7 +50,7 @@ export async function waitForBatch(session: Session, id: string, timeout?: strin
     session.note(`${ended}: ${counts.join(', ')}`);
     return found['succeeded'] === found['runs'] ? 0 : 1;
   } while (performance.now() < untilMs);
-  throw new CodedError('deadline', `batch ${id} has not ended within ${timeout}: its runs go on`);
+  throw new CodedError('deadline', `batch ${id} has not finished within ${timeout}: its runs continue`);
 }
 
 /** Retries requests across restarts of a server that has already responded. `advice` is appended to the final error. */
@@ -82,8 +82,8 @@ export async function endOfRun(
   if (isFinished(run.state)) return { run: parseExactly(text) as RunAnswer, text };
   const now =
     run.state === 'pending'
-      ? `has not begun within ${timeout}: it ${waitText(run, session.where)}`
-      : `is ${run.state}, and has not ended within ${timeout}: it goes on`;
+      ? `has not started within ${timeout}: it ${waitText(run, session.where)}`
+      : `is ${run.state}, and has not finished within ${timeout}: it continues`;
   throw new CodedError('deadline', `run ${id} ${now}`);
 }
 

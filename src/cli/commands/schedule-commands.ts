@@ -32,7 +32,7 @@ export function scheduleCommands(): Command {
     ({ tz, timezone = tz, from, count }, text, ...more) => {
       if (more.length > 0) {
         const example = "carillon schedule preview '0 3 * * *'";
-        throw new CodedError('invalid', `one schedule at a time; one with blanks needs quotes: ${example}`);
+        throw new CodedError('invalid', `expected one schedule; quote it if it contains spaces: ${example}`);
       }
       const query = { timezone, from, count };
       // A valid job name is never a valid schedule.

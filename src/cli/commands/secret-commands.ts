@@ -31,7 +31,7 @@ export function secretCommands(): Command {
         );
       const body = JSON.stringify({ value });
       const reply = await ask({ operation: 'secret-set', name, body });
-      print(isJson ? `${reply.text}\n` : `${name} is set: jobs name it by secret:${name}\n`);
+      print(isJson ? `${reply.text}\n` : `${name} is set: jobs refer to it as secret:${name}\n`);
       return 0;
     },
   );

@@ -44,7 +44,7 @@ export function tokenCommands(): Command {
       body: JSON.stringify({ role, jobs, su, secrets, expires, ...limits }),
     });
     print(isJson ? `${reply.text}\n` : `${textOf(parseReply(reply)['token'])}\n`);
-    note('keep the token: nobody can show it again; clients take it from the variable CARILLON_TOKEN');
+    note('save this token now: it cannot be shown again. Clients read it from CARILLON_TOKEN');
     return 0;
   });
   asks(token.command('list').description('list tokens and their permissions'), () => LIST, tokensText);

@@ -84,7 +84,7 @@ function holderText(run: Readonly<Record<string, unknown>>, id: string, where: s
   const held = executions.find(({ waits_for: holder }) => holder !== undefined);
   if (held?.waits_for === undefined) return undefined;
   const remedy = `stop the run with: carillon run stop ${id}${where}; or let that process write elsewhere`;
-  return `goes on at ${textOf(held.node_name)}: ${holderWords(held.waits_for)}; ${remedy}`;
+  return `is still running on ${textOf(held.node_name)}: ${holderWords(held.waits_for)}; ${remedy}`;
 }
 
 /** Long enough for the cluster to detect a failed node. */
@@ -127,5 +127,7 @@ async function whySilent({ ask, where }: Pick<Session, 'ask' | 'where'>, id: str
   if (nodes.length === 0) return undefined;
   const members = parseItems(await ask({ operation: 'members' }));
   const gone = members.find((member) => nodes.includes(member['node']) && member['is_alive'] === false);
-  return gone && `goes on at ${textOf(gone['Name'])}, which is not heard any more: it is given up in about a minute`;
+  return (
+    gone && `was running on ${textOf(gone['Name'])}, which is unreachable: it will be marked lost in about a minute`
+  );
 }

@@ -46,19 +46,19 @@ function slipOf(name: string, { value, tag, comment, range }: Scalar, text: stri
   if (!isCut && !mayGoOn) return undefined;
   const written = restOfLine(text, offset).trim();
   const sign = `#${comment.split(/\s/)[0]}`;
-  const advice = `write ${name}: ${quoted(written)}, or a blank behind the # of a comment`;
-  return { offset, message: `${sign} begins a comment, which is no part of the value: ${advice}`, isDefinite: isCut };
+  const advice = `write ${name}: ${quoted(written)}, or put a space after the # of a comment`;
+  return { offset, message: `${sign} starts a comment and is not part of the value: ${advice}`, isDefinite: isCut };
 }
 
 /** Suggests a fix for a line that the parser rejected. */
 export function adviceFor(line: string): string | undefined {
-  if (/^ *\t/.test(line)) return 'a tab stands where YAML wants blanks: indent with blanks';
-  if (/^\s*```/.test(line)) return 'this is a mark of Markdown: leave out the lines with ```';
+  if (/^ *\t/.test(line)) return 'YAML does not allow tabs here: indent with spaces';
+  if (/^\s*```/.test(line)) return 'this is a Markdown code fence: remove the lines with ```';
   if (/[\u00a0\u2000-\u200b\u202f]/.test(line))
-    return 'a blank that never breaks, as web pages have, stands here: type a plain one';
+    return 'this line contains a non-breaking space: replace it with a normal one';
   const [, name = '', value = ''] = /^\s*(?:- +)*([\w.-]+) *:\s+(.*?)\s*$/.exec(line) ?? [];
   const [, field, glued = ''] = /^\s*(?:- +)*([a-z_]+):(\S.*?)\s*$/.exec(line) ?? [];
-  if (field !== undefined) return `a blank is missing behind the colon: write ${field}: ${quoted(glued)}`;
+  if (field !== undefined) return `a space is missing after the colon: write ${field}: ${quoted(glued)}`;
   const isRefused = /^[&!@%`*,]|^[|>?-]\s*[^\s#]|^(?:"[^"]*"|'[^']*'|\[.*\]|\{.*\})\s*[^\s#]|^[^'"[{#].*:(?: |$)/.test(
     value,
   );
@@ -69,7 +69,7 @@ function needsQuotes(name: string, value: string): string {
   const [, string] = /^(["'])/.exec(value) ?? [];
   const reason =
     string !== undefined
-      ? 'a value that goes on behind its quotes'
+      ? 'a value that continues after its closing quote'
       : /^[^\w\s/.~$]/.test(value)
         ? `a value that begins with ${value[0]}`
         : "a value with ': ' in it";

@@ -71,7 +71,7 @@ export function receiversOf(mailTo: string): Readonly<Record<string, unknown>> |
 
 export function noteOnVariable(name: string, value: string): string | undefined {
   if (name === 'MAILTO' && value !== '' && addressesIn(value).length === 0)
-    return `MAILTO: ${value} is a mailbox of the machine: write a mail address for messages about failures`;
+    return `MAILTO: ${value} is a local mailbox: use an email address for failure notifications`;
   if (name === 'RANDOM_DELAY') return 'RANDOM_DELAY: the jobs start at their time, without a delay';
   if (name === 'CRON_TZ')
     return `CRON_TZ: the times below are read in ${value}, as cron does on Red Hat; on Debian it ignores this line: if it does, remove the line and import again`;

@@ -47,7 +47,7 @@ function readField(field: string, place: number, notes: string[]): string {
   const items = field.split(',').map((item) => {
     if (item.includes('~')) {
       notes.push(
-        `${NAMES[place]} ${item}: cron draws a number when it starts; here the name of the job chooses one for good`,
+        `${NAMES[place]} ${item}: cron picks a random value at start-up; Carillon derives a fixed one from the job name`,
       );
     }
     const [, single] = /^(\w+)\/\d+$/.exec(item) ?? [];

@@ -64,7 +64,8 @@ function readEntry(entry: CrontabEntry, options: CrontabOptions, names: Names): 
     shell: value('SHELL'),
     change: goesHome ? changeHome(isRelative) : '',
   });
-  if (command === undefined) return `${value('SHELL')} cannot read the lines that cron's way needs before the command`;
+  if (command === undefined)
+    return `${value('SHELL')} is not a shell, so the job cannot change to the home directory as cron does`;
   const isTimeless = schedule === '@reboot';
   const document = documentOf({
     name: names.take(
@@ -103,7 +104,7 @@ function changeHome(isRelative: boolean): string {
 }
 
 const HOME_NEEDED =
-  'cron starts the command in the home directory of the user, and a node in its own: name the directory with --home';
+  'cron starts the command in the home directory of the user, but a node does not: set it with --home';
 const INPUT =
   'the command ends at its first % and reads the rest as input, as in cron; for a percent sign, the crontab needs \\%';
 

@@ -23,7 +23,7 @@ type Fields = Readonly<Record<string, unknown>>;
 export function importDkron(value: unknown, { zones, serverZones, tags }: DkronOptions): Imported {
   const documents = (Array.isArray(value) ? value : [value]).map((item, place) => {
     if (item === null || typeof item !== 'object' || typeof item.name !== 'string')
-      throw new CodedError('invalid', `item ${place + 1} is no job: the list is that of /v1/jobs`);
+      throw new CodedError('invalid', `item ${place + 1} is not a job: expected the response of /v1/jobs`);
     return withFieldNames(item as Fields);
   });
   const told = documents.flatMap(toldTime);
@@ -37,7 +37,7 @@ export function importDkron(value: unknown, { zones, serverZones, tags }: DkronO
     notes.push({ place: '', text });
   }
   if (wrong > 0) {
-    const text = `Dkron tells next times that ${wrong} schedules do not have in ${zone}: name the zone of its servers with --timezone`;
+    const text = `the next times that Dkron reports for ${wrong} schedules do not match ${zone}: set the zone of its servers with --timezone`;
     notes.push({ place: '', text });
   }
   notes.push(...documents.flatMap((document) => loneDependents(document, documents)));
@@ -89,9 +89,9 @@ function jobOf(written: Fields, { zone: serverZone, tags, names }: Context): Imp
     DOCUMENT_FIELDS.flatMap(({ json }) => (isSaid(json, document[json]) ? [[json, document[json]]] : [])),
   );
   const notes: string[] = [];
-  if (renamed !== name) notes.push(`Dkron calls it ${name}, and names of jobs have small letters here`);
+  if (renamed !== name) notes.push(`Dkron calls it ${name}, but job names must be lower-case here`);
   const others = unknownFields(document);
-  if (others.length > 0) notes.push(`no job has these fields here, so they are left out: ${others.join(', ')}`);
+  if (others.length > 0) notes.push(`these fields are not supported and were dropped: ${others.join(', ')}`);
   const { schedule, fields } = readDkronSchedule(String(document['schedule'] ?? ''), name, renamed);
   const isServers = isInServerZone(document);
   const timezone = isServers ? serverZone : own['timezone'];

@@ -20,7 +20,7 @@ export function taskBy(executor: TaskExecutor, template: Fields, namespace: stri
   if (container === undefined) return 'it has no container';
   if (executor === 'kubernetes') return inKubernetes(template, namespace);
   const notes = [...listIn(pod, 'initContainers'), ...others].map(
-    ({ name }) => `container ${String(name)}: only the first container is taken over`,
+    ({ name }) => `container ${String(name)}: only the first container is imported`,
   );
   const { fields, notes: own } = executor === 'container' ? inContainer(container, pod) : inShell(container);
   if (fields === undefined) return own.join();
@@ -158,7 +158,7 @@ function volumesOf(
   for (const { name, mountPath, readOnly } of listIn(container, 'volumeMounts')) {
     const path = paths.get(name);
     if (typeof path === 'string') mounts.push(`${path}:${String(mountPath)}${readOnly === true ? ':ro' : ''}`);
-    else lost.push(`volume ${String(name)} at ${String(mountPath)} is no folder of the host: name one in volumes`);
+    else lost.push(`volume ${String(name)} at ${String(mountPath)} is not a host path: add one to volumes`);
   }
   return { volumes: mounts.length === 0 ? undefined : mounts.join(), lost };
 }

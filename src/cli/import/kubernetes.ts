@@ -21,7 +21,7 @@ export function importCronJobs(manifests: readonly Manifest[], options: Kubernet
       const read = readCronJob(manifest, options, names);
       if ('document' in read) jobs.push(read);
       else notes.push(read);
-    } else notes.push({ place: manifest.line, text: `${String(kind ?? 'a document without kind')} is no CronJob` });
+    } else notes.push({ place: manifest.line, text: `${String(kind ?? 'a document without kind')} is not a CronJob` });
   }
   return { jobs, notes };
 }
@@ -70,7 +70,7 @@ function latest(seconds: number | undefined, notes: string[]): Fields {
   if (seconds === undefined) return {};
   if (seconds <= CATCH_UP_SECONDS) return { start_within: `${Math.max(1, seconds)}s`, catch_up: 'none' };
   notes.push(
-    `startingDeadlineSeconds: after a downtime the newest time runs however old it is; with catch_up: none, none does`,
+    `startingDeadlineSeconds: after downtime the latest missed time runs however old it is; set catch_up: none to skip it`,
   );
   return { start_within: `${seconds}s` };
 }
@@ -80,7 +80,7 @@ function triesOf(job: Fields, notes: string[]): Fields {
   const seconds = numberIn(job, 'activeDeadlineSeconds');
   const retries = numberIn(job, 'backoffLimit') ?? 6;
   if (seconds !== undefined && retries > 0)
-    notes.push(`activeDeadlineSeconds counts for all attempts together, and timeout for each of ${retries + 1}`);
+    notes.push(`activeDeadlineSeconds covers all attempts together, but timeout applies to each of ${retries + 1}`);
   return {
     ...(retries > 0 ? { retries, retry: { delay: '10s', factor: 2, max_delay: '6m', node: 'any' } } : {}),
     ...(seconds === undefined ? {} : { timeout: `${seconds}s` }),

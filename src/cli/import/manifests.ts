@@ -12,7 +12,7 @@ export interface Manifest {
 /** Throws `invalid` with the position of the first error. */
 export function readManifests(text: string, source: string): readonly Manifest[] {
   if (/^\s*(?:- )?(?:[\w.-]+:\s+)?\{\{/m.test(text))
-    throw new CodedError('invalid', `${source} is the template of a chart: render it first, as helm template does`);
+    throw new CodedError('invalid', `${source} is a Helm template: render it first with helm template`);
   const lineCounter = new LineCounter();
   // Kubernetes supports `<<` merge keys.
   const documents = parseAllDocuments(text.replace(/\r\n?/g, '\n'), { lineCounter, merge: true, logLevel: 'error' });
@@ -21,7 +21,7 @@ export function readManifests(text: string, source: string): readonly Manifest[]
     const [fault] = document.errors;
     if (fault !== undefined) {
       const message = fault.message.split('\n')[0]?.replace(/:$/, '');
-      throw new CodedError('invalid', `${source} is no YAML: ${message}`);
+      throw new CodedError('invalid', `${source} is not valid YAML: ${message}`);
     }
     if (isScalar(document.contents) && document.contents.value !== null)
       throw new CodedError(

@@ -128,6 +128,6 @@ async function leaderCheck({ work }: RunningNode) {
   return {
     name: 'leader',
     isOk,
-    detail: isOk ? '' : 'no leader has answered this node for seconds: no job starts here',
+    detail: isOk ? '' : 'no leader has responded within the lease: this node starts no jobs',
   };
 }

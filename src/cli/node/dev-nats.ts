@@ -32,7 +32,7 @@ export async function startDevNats(log: Pick<Log, 'warn'>): Promise<DevNats | nu
   };
   const port = await portOf(directory, child);
   if (port === undefined) {
-    log.warn(`${binary} has ended at its start, so there is no NATS`, { code: child.exitCode });
+    log.warn(`${binary} exited during start-up; continuing without NATS`, { code: child.exitCode });
     await stop();
     return null;
   }

@@ -29,7 +29,9 @@ export class StopSignals {
         heardMs = nowMs;
         this.#isRestart = signal === 'SIGTERM';
         const longest = formatDuration(drainMs);
-        log.info(`${signal}: stops; running work may end, for ${longest} at most; a second signal stops at once`);
+        log.info(
+          `${signal}: shutting down; waiting up to ${longest} for running jobs; a second signal stops immediately`,
+        );
         this.#endWithin(drainMs + STOP_MS);
         resolve();
       };
@@ -42,11 +44,11 @@ export class StopSignals {
   async drain(node: RunningNode): Promise<void> {
     const onEnding = (graceMs: number): void => {
       const [drained, grace] = [formatDuration(this.#drainMs), formatDuration(graceMs)];
-      this.#log.warn(`work still runs after ${drained}: it gets TERM, and KILL after ${grace} at most`);
+      this.#log.warn(`jobs are still running after ${drained}: sending TERM, then KILL after at most ${grace}`);
       this.#endWithin(graceMs + STOP_MS);
     };
     const isDrained = await node.drain(this.#drainMs, onEnding, this.#isRestart);
-    if (!isDrained) this.#log.warn('not all results are delivered: the next start of this node does it');
+    if (!isDrained) this.#log.warn('some results are undelivered: they will be sent when this node restarts');
   }
 
   #endWithin(limitMs: number): void {

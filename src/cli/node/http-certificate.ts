@@ -73,7 +73,7 @@ export class HttpCertificate implements DoorCertificate {
   #tellFaults(faults: string): void {
     const isNew = faults !== this.#faults;
     this.#faults = faults;
-    if (!isNew && !this.#hasToldFaults) this.#log.error(`HTTPS goes on with its old certificate: ${faults}`);
+    if (!isNew && !this.#hasToldFaults) this.#log.error(`HTTPS keeps its old certificate: ${faults}`);
     this.#hasToldFaults = !isNew;
   }
 
@@ -86,6 +86,6 @@ export class HttpCertificate implements DoorCertificate {
     this.#warnedMs = nowMs;
     const state = leftMs > 0 ? 'expires soon' : 'has expired, and clients refuse it';
     const advice = 'write a new one into the file of --http-tls-cert';
-    this.#log.warn(`the certificate of HTTPS ${state}: ${advice}`, { until: new Date(untilMs).toISOString() });
+    this.#log.warn(`the HTTPS certificate ${state}: ${advice}`, { until: new Date(untilMs).toISOString() });
   }
 }

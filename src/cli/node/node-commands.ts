@@ -102,7 +102,7 @@ async function tellWhy(kind: NodeCommand, { code, message }: CodedError): Promis
     return void process.stderr.write(`carillon ${kind}: ${message}\n`);
   const { createPinoLog } = await import('../../base/pino-log.ts');
   const log = createPinoLog({ level: 'error' }).with({ node: process.env['CARILLON_NODE_NAME'] });
-  log.error(`the ${kind} does not start: ${message}`, { code });
+  log.error(`the ${kind} failed to start: ${message}`, { code });
 }
 
 const STDERR = 2;

@@ -69,7 +69,7 @@ function eventPublisher(findDoor: () => Promise<NatsDoor | null>, name: string):
   let connected: NatsConnection | null = null;
   const connect = async (): Promise<NatsConnection> => {
     const door = await findDoor();
-    if (door === null) throw new Error('this server knows no NATS');
+    if (door === null) throw new Error('this server has no NATS connection');
     const { dialNats } = await import('../../cluster/nats-dial.ts');
     const connection = await dialNats(door, `${name}/events`, closing.signal);
     connected = connection;

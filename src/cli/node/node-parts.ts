@@ -151,6 +151,6 @@ export async function ownSecrets(disk: Disk): Promise<SecretKey> {
   const place = join(disk.label, SECRETS_KEY_FILE);
   return {
     box: new SecretBox([key]),
-    warnings: [`the key that encrypts it lies beside it, in ${place}: who can read this directory can read the secret`],
+    warnings: [`its encryption key is stored in ${place}: anyone who can read that directory can read the secret`],
   };
 }

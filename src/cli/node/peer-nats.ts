@@ -60,7 +60,7 @@ export async function startPeerNats(options: PeerNatsOptions): Promise<number> {
     const started = startNatsServer(binary, ['--config', file]);
     started.stderr?.setEncoding('utf8').on('data', (text: string) => tellFaults(text, faults));
     started.once('exit', (code) => {
-      log.warn(`nats-server has ended: it is started again in ${RESTART_MS / 1_000} s`, { code });
+      log.warn(`nats-server exited: restarting it in ${RESTART_MS / 1_000} s`, { code });
       setTimeout(() => {
         child = start();
       }, RESTART_MS).unref();
@@ -74,19 +74,19 @@ export async function startPeerNats(options: PeerNatsOptions): Promise<number> {
     await writeFile(file, wanted.config, { mode: 0o600 });
     written = wanted;
     reloadNatsServer(child);
-    log.info('nats-server reads its settings again: its peers, the API token or its certificate have changed');
+    log.info('reloading nats-server: its peers, the API token or its certificate have changed');
   };
   // Neither the child nor this timer keeps the process alive.
   const clock = new SystemClock({ unref: true });
   const followLater = (): void => {
     const round = () =>
       follow()
-        .catch((error: unknown) => log.warn(`nats-server goes on with its old settings: ${messageOf(error)}`))
+        .catch((error: unknown) => log.warn(`nats-server keeps its old configuration: ${messageOf(error)}`))
         .finally(followLater);
     clock.after(LOOK_MS, () => void round(), LOOK_MS / 10);
   };
   followLater();
-  log.info('nats-server starts beside this server', { port, peers: options.peers.addresses.join(',') });
+  log.info('starting the local nats-server', { port, peers: options.peers.addresses.join(',') });
   return port;
 }
 

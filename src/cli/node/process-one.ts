@@ -17,7 +17,7 @@ export function leaveProcessOne(): void {
 }
 
 const ADVICE =
-  'carillon: it is the first process of its container, where ended processes of jobs stay as zombies: start it with an init, as docker run --init does, or with Node 22.15 or later and a /bin/sh\n';
+  'carillon: running as PID 1, so orphaned job processes will remain as zombies: use an init process (docker run --init), or Node 22.15 or later with /bin/sh\n';
 
 /**
  * A terminal already sends INT and QUIT to the node, so they are not forwarded there. A background child gets stdin

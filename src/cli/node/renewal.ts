@@ -99,10 +99,10 @@ export class Renewal {
     this.#post = loaded.post;
     this.#renewPost(loaded.post);
     this.#log.info(
-      'SIGHUP: log level, API token, certificate and the settings of messages are read anew; NATS gets its files at the next connection',
+      'SIGHUP: reloaded the log level, API token, certificate and notification settings; NATS files are read on the next connection',
     );
     const waiting = this.#changesForRestart(settings);
-    if (waiting !== '') this.#log.warn(`SIGHUP: these settings have changed, and take a restart: ${waiting}`);
+    if (waiting !== '') this.#log.warn(`SIGHUP: these changed settings require a restart: ${waiting}`);
   }
 
   #changesForRestart(settings: NodeSettings): string {

@@ -105,14 +105,14 @@ function whyUnusable(pair: CertificatePair): readonly ['http-tls-cert' | 'http-t
     key = createPrivateKey(pair.key);
   } catch (error) {
     const isLocked = (error as NodeJS.ErrnoException).code === 'ERR_MISSING_PASSPHRASE';
-    return ['http-tls-key', isLocked ? 'is locked with a password, which nobody could type' : 'holds no private key'];
+    return ['http-tls-key', isLocked ? 'is protected by a passphrase, which is not supported' : 'holds no private key'];
   }
   try {
     if (!new X509Certificate(pair.cert).checkPrivateKey(key)) return ['http-tls-key', 'belongs to another certificate'];
     createSecureContext(pair);
     return undefined;
   } catch (error) {
-    return ['http-tls-cert', `holds no certificate that can be used (${messageOf(error)})`];
+    return ['http-tls-cert', `contains no usable certificate (${messageOf(error)})`];
   }
 }
 

@@ -100,14 +100,14 @@ function readOwn(name: SettingName, row: SettingRow, own: string | readonly stri
 function readStandard(name: SettingName, row: SettingRow, standard: string, given: Given, zones: Zones): Result {
   switch (standard) {
     case REQUIRED: {
-      const message = `must be given, by --${name} or ${variableOf(name)}`;
+      const message = `is required: set --${name} or ${variableOf(name)}`;
       return { fault: { field: name, value: undefined, allowed: row.allowed, message } };
     }
     case HOST_NAME: {
       const host = (given.hostName ?? hostname()).replace(/\..*$/s, '').toLowerCase();
       const value = row.read(host, zones);
       if (value !== undefined) return { value };
-      const message = `is the name of this host and not allowed: give another, by --${name} or ${variableOf(name)}`;
+      const message = `is the host name, which is not a valid node name: set one with --${name} or ${variableOf(name)}`;
       return { fault: { field: name, value: host, allowed: row.allowed, message } };
     }
     case DATA_DIRECTORY:
@@ -154,14 +154,14 @@ function unusedSettings(node: NodeCommand, zones: Zones): Record<string, unknown
 function unknownKeys(node: NodeCommand, file: unknown): Fault[] {
   if (file === undefined) return [];
   if (typeof file !== 'object' || file === null || Array.isArray(file)) {
-    return [{ field: 'settings file', value: file, allowed: 'a JSON object', message: 'is no object' }];
+    return [{ field: 'settings file', value: file, allowed: 'a JSON object', message: 'is not an object' }];
   }
   const known: readonly string[] = settingsFor(node).map(([name]) => name);
   const allowed = known.join(', ');
   return Object.entries(file)
     .filter(([key]) => !known.includes(key))
     .map(([key, value]) => {
-      const message = Object.hasOwn(SETTINGS, key) ? `is no setting of ${node}` : 'is no setting';
+      const message = Object.hasOwn(SETTINGS, key) ? `is not a setting of ${node}` : 'is not a setting';
       return { field: key, value: withoutCredentials(value), allowed, message };
     });
 }

@@ -24,8 +24,10 @@ export function brokenRules(node: NodeCommand, settings: Partial<NodeSettings>):
 
 function loneKey({ clusterKeyFile, otherClusterKeyFile = '' }: Partial<NodeSettings>): Fault[] {
   if (clusterKeyFile !== '' || otherClusterKeyFile === '') return [];
-  const message = 'must be given, since other-cluster-key-file is';
-  return [{ field: 'cluster-key-file', value: undefined, allowed: 'the key that this node proves itself by', message }];
+  const message = 'is required with other-cluster-key-file';
+  return [
+    { field: 'cluster-key-file', value: undefined, allowed: 'the key with which this node authenticates', message },
+  ];
 }
 
 /** The `server` and `version` tags are set by the node and cannot be overridden. */
@@ -35,7 +37,7 @@ function ownTags({ tags = {} }: Partial<NodeSettings>): Fault[] {
     field: 'tag',
     value: `${name}=${tags[name]}`,
     allowed: 'any other name',
-    message: `cannot be set: each node has a tag ${name} of its own`,
+    message: `cannot be set: ${name} is a built-in tag`,
   }));
 }
 
@@ -43,14 +45,14 @@ function openHttp({ http, apiTokenFile, insecureNoAuth, join = [] }: Partial<Nod
   if (http === undefined || http === null || isLoopbackHost(http.host)) return [];
   // With `join`, the token is derived from the cluster key.
   if (insecureNoAuth === true || apiTokenFile !== '' || join.length > 0) return [];
-  const message = 'is not loopback: give --api-token-file, or say --insecure-no-auth to let everybody in';
+  const message = 'is not loopback: set --api-token-file, or --insecure-no-auth to disable authentication';
   return [{ field: 'http-addr', value: `${http.host}:${http.port}`, allowed: '127.0.0.1, ::1 or localhost', message }];
 }
 
 /** An agent can advertise an address only if it serves HTTP. */
 function unheard({ http, advertise }: Partial<NodeSettings>): Fault[] {
   if (http !== null || advertise === undefined || advertise === null) return [];
-  const message = 'must be given, since advertise-addr is';
+  const message = 'is required with advertise-addr';
   return [{ field: 'http-addr', value: undefined, allowed: '--http-addr and --advertise-addr, or neither', message }];
 }
 
@@ -62,16 +64,16 @@ function oneNats(node: NodeCommand, settings: Partial<NodeSettings>): Fault[] {
   const [own, other] = Object.entries(ways).flatMap(([name, isGiven]) => (isGiven ? [name] : []));
   if (other !== undefined) {
     const field = `${own} and ${other}`;
-    return [{ field, value: undefined, allowed: 'one of the two', message: 'are both given' }];
+    return [{ field, value: undefined, allowed: 'one of the two', message: 'cannot be used together' }];
   }
   if (own === undefined || own === 'nats-url') return [];
   if (natsUser !== '' || natsCreds !== '' || natsPasswordFile !== '') {
-    const message = `are given beside ${own}, whose credentials come from the cluster key`;
+    const message = `cannot be used with ${own}, whose credentials come from the cluster key`;
     const allowed = `no nats-user, nats-password-file or nats-creds with ${own}`;
     return [{ field: 'credentials for NATS', value: undefined, allowed, message }];
   }
   if (clusterKeyFile !== '') return [];
-  const message = `must be given, since ${own} is: make one by \`carillon cluster key FILE\`, and copy it to all machines`;
+  const message = `is required with ${own}: create one with \`carillon cluster key FILE\`, and copy it to all machines`;
   return [{ field: 'cluster-key-file', value: undefined, allowed: SETTINGS['cluster-key-file'].allowed, message }];
 }
 
@@ -83,14 +85,14 @@ function openNats(node: NodeCommand, settings: Partial<NodeSettings>): Fault[] {
   const hasOwn = address.token !== undefined || address.user !== undefined;
   const kinds = [hasOwn, natsCreds !== '', natsUser !== ''].filter(Boolean).length;
   if (kinds > 1) {
-    const message = 'are given more than once: it cannot be told which ones count';
+    const message = 'are given in more than one way';
     const allowed = 'one of a user or token in --nats-url, --nats-creds, --nats-user with --nats-password-file';
     faults.push({ field: 'credentials for NATS', value: undefined, allowed, message });
   }
   const remote = remoteServer(address);
   if (remote === undefined || insecureNoAuth === true) return faults;
   if (kinds === 0 && natsTlsCert === '') {
-    const message = 'is not loopback, and whoever reaches it could run jobs here: give credentials';
+    const message = 'is not loopback, so anyone who can reach it could run jobs here: set credentials';
     const certificate = node === 'dev' ? '' : ', --nats-tls-cert with --nats-tls-key';
     const allowed =
       'a user or token in --nats-url, --nats-creds, --nats-user with --nats-password-file' +
@@ -98,7 +100,7 @@ function openNats(node: NodeCommand, settings: Partial<NodeSettings>): Fault[] {
     faults.push({ field: 'nats-url', value: remote, allowed, message });
   }
   if (node !== 'dev' && clusterKeyFile === '') {
-    const message = `must be given, since NATS at ${remote} is not loopback and whoever reaches it could pose as a node`;
+    const message = `is required because NATS at ${remote} is not loopback, so anyone who can reach it could pose as a node`;
     const allowed = 'a file of at least 16 bytes, the same on all nodes, or --insecure-no-auth';
     faults.push({ field: 'cluster-key-file', value: undefined, allowed, message });
   }
@@ -123,6 +125,6 @@ function incompletePairs(settings: Partial<NodeSettings>): Fault[] {
     if (left === 'nats-user' && [...(settings.natsPeers ?? []), ...(settings.join ?? [])].length > 0) return [];
     const [given, missing] = hasLeft ? [left, right] : [right, left];
     const allowed = `--${left} and --${right} together, or neither`;
-    return [{ field: missing, value: undefined, allowed, message: `must be given, since ${given} is` }];
+    return [{ field: missing, value: undefined, allowed, message: `is required with ${given}` }];
   });
 }

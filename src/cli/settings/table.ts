@@ -51,7 +51,7 @@ export const SETTINGS = {
     standards: { dev: '127.0.0.1:8080', server: '127.0.0.1:8080', agent: '' },
     joined: '0.0.0.0:8080',
     allowed:
-      'host:port, :port for all addresses, port 0 for a free one; other hosts than loopback need --join, --api-token-file or --insecure-no-auth',
+      'host:port, :port for all addresses, port 0 for a free one; non-loopback hosts need --join, --api-token-file or --insecure-no-auth',
     help: 'HTTP listen address; agents serve only probes and metrics',
     meaning:
       'HTTP listen address. Agents serve only `/livez`, `/readyz` and `/metrics`. `localhost` means `127.0.0.1`. Servers with `join` listen on all interfaces by default',
@@ -74,7 +74,7 @@ export const SETTINGS = {
     'DIR',
     { dev: '', server: DATA_DIRECTORY, agent: DATA_DIRECTORY },
     {
-      allowed: 'a directory that can be made and written',
+      allowed: 'a writable directory, or a path where one can be created',
       help: 'directory for the log, state and results; dev uses a temporary one by default',
       meaning:
         'directory for the log, state and results. By default `dev` uses a temporary one and removes it on exit. A systemd service uses its `StateDirectory`, if set',
@@ -170,7 +170,7 @@ export const SETTINGS = {
     key: 'minFreeMib',
     placeholder: 'N',
     standards: everywhere('100'),
-    allowed: '0 for no bound, to 100000000',
+    allowed: '0 (no minimum) to 100000000',
     help: 'minimum free disk space for the data directory, in MiB; below it new jobs are rejected, below half of it no job starts',
     meaning:
       'minimum free disk space for the data directory, in MiB. Below it new jobs and runs are rejected, and below half of it no job starts: see [a disk that fills up](../operations.md#a-disk-that-fills-up). Free inodes are checked too (1,024 count as 100 MiB), and a server that is down counts as full',

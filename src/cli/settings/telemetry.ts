@@ -37,7 +37,7 @@ export const TELEMETRY_SETTINGS = {
     key: 'dogStatsdTags',
     placeholder: 'K:V',
     standards: everywhere(''),
-    allowed: 'key:value, any number of times; without blanks, | and #',
+    allowed: 'key:value, any number of times; without spaces, | or #',
     isRepeatable: true,
     help: 'tag to add to all Datadog metrics (repeatable)',
     meaning:

@@ -115,7 +115,7 @@ test('a random minute becomes one that the name of the job chooses', () => {
   const { jobs } = read('0~59 3 * * * a');
 
   assert.equal(jobs[0]?.document['schedule'], '0~59 3 * * *');
-  assert.match(jobs[0]?.notes.join() ?? '', /chooses one for good/);
+  assert.match(jobs[0]?.notes.join() ?? '', /derives a fixed one from the job name/);
 });
 
 test('the user before the command is found out', () => {

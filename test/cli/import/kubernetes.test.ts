@@ -162,7 +162,7 @@ test('manifests are read from several documents and lists, each with its line an
       [9, 'Second', 'shop-report'],
     ],
   );
-  assert.deepEqual(notes, [{ place: 4, text: 'Service is no CronJob' }]);
+  assert.deepEqual(notes, [{ place: 4, text: 'Service is not a CronJob' }]);
 });
 
 test('CronJobs with long names keep them whole, so that none takes the file of another', () => {
@@ -193,7 +193,7 @@ test('a text that is no manifest is refused with the reason', () => {
   assert.throws(() => read('kind: {{ .Values.kind }}'), /helm template/);
   assert.throws(() => read('{{- if .x }}\nkind: CronJob'), /helm template/);
   assert.throws(() => read('name;schedule\nx;@daily'), /x\.yaml holds no manifest, but plain text: kubectl get/);
-  assert.throws(() => read('a: [1'), /x\.yaml is no YAML: .* at line 1/);
+  assert.throws(() => read('a: [1'), /x\.yaml is not valid YAML: .* at line 1/);
   assert.deepEqual(read(''), { jobs: [], notes: [] });
 });
 
