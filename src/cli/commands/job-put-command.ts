@@ -1,8 +1,8 @@
 /** Defines `carillon job put`: its options and examples. */
 import type { Command } from 'commander';
 import { CodedError } from '../../base/errors.ts';
-import { type ClientFlags, fail, withClientFlags, withSession } from './client-command.ts';
-import { type Document, jobDocuments, QUOTE_SCHEDULE } from './job-file.ts';
+import { type ClientFlags, type Document, fail, withClientFlags, withSession } from './client-command.ts';
+import { jobDocuments, QUOTE_SCHEDULE } from './job-file.ts';
 import { addJobOptions, type JobFlags } from './job-options.ts';
 
 export function addPut(job: Command): void {
