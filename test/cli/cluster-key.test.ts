@@ -45,5 +45,5 @@ test('the API token follows from the key, however an editor has saved that', asy
 
   assert.match(tokens[0]?.out ?? '', /^[0-9a-f]{64}\n$/);
   assert.equal(tokens[0]?.out, tokens[1]?.out);
-  assert.deepEqual([refused.code, /holds 7 bytes/.test(refused.error)], [125, true]);
+  assert.deepEqual([refused.code, /has only 7 bytes/.test(refused.error)], [125, true]);
 });

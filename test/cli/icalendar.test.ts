@@ -181,7 +181,7 @@ test('a calendar comes from the web too, and a message shows no more than the ho
     for (const [path, reason] of [
       ['login', 'is not a calendar: it looks like a web page \\(Sign in\\)'],
       ['empty', 'is empty'],
-      ['secret-1234', 'is 404'],
+      ['secret-1234', 'has status 404'],
     ])
       await assert.rejects(
         readClosures(`http://${host}/${path}`),

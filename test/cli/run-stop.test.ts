@@ -54,7 +54,7 @@ test('job stop says how many delayed runs will begin all the same, and withdraws
   await cli(['job', 'stop', 'a', '--delayed']);
 
   assert.deepEqual([stays.code, stays.out, stoppedBefore], [0, 'job a has no run to stop\n', 0]);
-  assert.match(stays.error, /^1 delayed run of job a will begin .*: carillon job stop a --delayed\n$/);
+  assert.match(stays.error, /^1 delayed run of job a will still start; .*: carillon job stop a --delayed\n$/);
   assert.deepEqual([backend.runFilter?.job, backend.runFilter?.states], ['a', ['delayed']]);
   assert.deepEqual(
     backend.submissions.map(({ intent }) => intent),

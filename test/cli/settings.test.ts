@@ -71,7 +71,10 @@ test('--join takes names and addresses, and no other way to NATS beside it', () 
     '[fd00::1]:4280',
   ]);
   assert.match(refusal('agent', joining('nats://s1'))[0] ?? '', /^join: "nats:\/\/s1" is not allowed/);
-  assert.match(refusal('agent', joining('s1', { 'nats-peers': 's1' }))[0] ?? '', /^nats-peers and join: are both/);
+  assert.match(
+    refusal('agent', joining('s1', { 'nats-peers': 's1' }))[0] ?? '',
+    /^nats-peers and join: cannot be used together/,
+  );
   assert.match(refusal('agent', { flags: { join: 's1' } })[0] ?? '', /^cluster-key-file: is required.*cluster key/);
 });
 
@@ -259,8 +262,18 @@ for (const [what, node, flags, expected] of [
     { ...ENOUGH, 'advertise-addr': 'a1:8080' },
     [/^http-addr: is required with advertise-addr; allowed: --http-addr and/],
   ],
-  ['NATS elsewhere, bare', 'server', REMOTE, [/^nats-url: "nats\.example:4222" is not/, /^cluster-key-file: must/]],
-  ['NATS elsewhere with credentials only', 'agent', { ...REMOTE, 'nats-creds': 'f' }, [/^cluster-key-file: must be/]],
+  [
+    'NATS elsewhere, bare',
+    'server',
+    REMOTE,
+    [/^nats-url: "nats\.example:4222" is not/, /^cluster-key-file: is required/],
+  ],
+  [
+    'NATS elsewhere with credentials only',
+    'agent',
+    { ...REMOTE, 'nats-creds': 'f' },
+    [/^cluster-key-file: is required/],
+  ],
   ['NATS elsewhere with a key only', 'agent', { ...REMOTE, 'cluster-key-file': 'f' }, [/^nats-url: .*--nats-creds/]],
   ['NATS elsewhere with both', 'agent', { ...REMOTE, 'nats-creds': 'f', 'cluster-key-file': 'f' }, []],
   [
@@ -279,7 +292,7 @@ for (const [what, node, flags, expected] of [
     'one of several NATS elsewhere',
     'server',
     { ...ENOUGH, 'nats-url': 'nats://localhost,nats://10.1.1.1' },
-    [/^nats-url: "10\.1\.1\.1:4222"/, /^cluster-key-file: must/],
+    [/^nats-url: "10\.1\.1\.1:4222"/, /^cluster-key-file: is required/],
   ],
   [
     'NATS elsewhere with a user in its URL, and the key',
@@ -290,7 +303,12 @@ for (const [what, node, flags, expected] of [
   ['NATS of dev elsewhere, bare', 'dev', { 'nats-url': 'nats://10.1.1.1' }, [/^nats-url: .*set credentials/]],
   ['NATS of dev elsewhere with a token', 'dev', { 'nats-url': 'nats://secret@10.1.1.1' }, []],
   ['everything open, said so', 'server', { ...REMOTE, 'http-addr': '0.0.0.0:80', 'insecure-no-auth': 'true' }, []],
-  ['a user without a password', 'agent', { ...ENOUGH, 'nats-user': 'u' }, [/^nats-password-file: must .*nats-user is/]],
+  [
+    'a user without a password',
+    'agent',
+    { ...ENOUGH, 'nats-user': 'u' },
+    [/^nats-password-file: is required with nats-user/],
+  ],
   ['a password without a user', 'agent', { ...ENOUGH, 'nats-password-file': 'f' }, [/^nats-user: is required/]],
   ['a certificate without its key', 'agent', { ...ENOUGH, 'nats-tls-cert': 'f' }, [/^nats-tls-key: is required/]],
   [

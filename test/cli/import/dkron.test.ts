@@ -113,7 +113,7 @@ test('jobs of the first versions of Dkron keep their variables, and get names th
     ],
     JSON.stringify(notes),
   );
-  assert.match(jobs[0]?.notes.join() ?? '', /Dkron calls it Backup DB.*left out: last_host/);
+  assert.match(jobs[0]?.notes.join() ?? '', /Dkron calls it Backup DB.*were dropped: last_host/);
 });
 
 test('schedules that only Dkron reads name the same times', () => {
