@@ -80,3 +80,15 @@ test('a job whose active runs collided below level 10 recovers, in whatever orde
     assert.deepEqual([event.type, machine.status(uid).queued], ['run', null], `seed ${seed}`);
   }
 });
+
+test('no runs are added to a batch whose last part has arrived', () => {
+  const machine = setup();
+  const uid = machine.put({ name: 'mail' });
+  const part = { type: 'run-jobs', name: 'mail', runs: [{}], isLast: true } as const;
+  const first = machine.submit(part);
+  assert.ok(first.type === 'runs');
+
+  const second = machine.submit({ ...part, batch: first.batch });
+
+  assert.deepEqual(['code' in second && second.code, machine.status(uid).openRuns], ['request-id-reused', 1]);
+});

@@ -11,7 +11,7 @@ import { startsBy } from '../../jobs/starts-by.ts';
 import { isForbidden, makeWay, stopOpen } from './apply-ends.ts';
 import { createRun } from './apply-runs.ts';
 import { type Applied, type Applying, jobRow, patchRun, refused, runRow, StaleCommand } from './applying.ts';
-import { addToBatch, newBatch } from './batches.ts';
+import { addToBatch, type BatchRow, newBatch } from './batches.ts';
 import type { Command } from './command.ts';
 import { putOff } from './delayed-runs.ts';
 import { isAtLevel } from './feature-level.ts';
@@ -61,6 +61,9 @@ export function runJobs(applying: Applying, command: RunJobs): Applied {
   const found = jobToRun(applying, command);
   if ('result' in found) return found;
   const { requestId, batch = newBatch(applying, found), isLast } = command;
+  // A repeated part has its remembered response, so this one belongs to a longer list with the same request id.
+  if (isAtLevel(applying.state, 10) && applying.state.get<BatchRow>(keys.batch(batch))?.isWhole === true)
+    return refused('request-id-reused', 'this request id was used for a shorter list: use a new id for a new request');
   const runs = command.runs.map((run, place) =>
     submitRun(applying, found, { ...run, batch, targets: [], requestId: `${requestId} ${place}` }),
   );
