@@ -37,7 +37,6 @@ export function clientGroup(name: string, description: string): Command {
   return new Command(name).description(description).exitOverride(exitOnMistake);
 }
 
-/** Adds the flags common to all client commands. */
 export function withClientFlags(command: Command): Command {
   return command
     .option('--url <url>', `http:// or nats:// address of a server (CARILLON_URL; default ${URL_DEFAULT})`)

@@ -64,7 +64,6 @@ export function runEndText({ id, state, reason = '' }: RunEnd): string {
   return state === 'succeeded' ? '' : `run ${id}: ${state}${reason === '' ? '' : `: ${reason}`}\n`;
 }
 
-/** The output fields of an execution in a response. */
 export interface WithOutput {
   readonly output?: unknown;
   readonly output_truncated?: unknown;
@@ -82,7 +81,6 @@ export interface ShownOutput {
   readonly ending: string;
 }
 
-/** Formats an execution's output and result for display. */
 export function shownOutput(execution: WithOutput & Ended): ShownOutput {
   const output = withoutEndingLine(typeof execution.output === 'string' ? execution.output : '', execution);
   const isCut = execution.output_truncated === true;

@@ -44,7 +44,6 @@ function joined(text: string, earlier: string | undefined): string {
   return earlier === undefined ? text : `${earlier}, ${text}`;
 }
 
-/** Hidden flag aliases. */
 const SYNONYMS = Object.entries({ cron: 'schedule', tz: 'timezone', label: 'metadata' }).flatMap(([word, meant]) =>
   OPTIONS.filter(({ name }) => name === meant).map((option) => [word, option] as const),
 );
@@ -65,7 +64,6 @@ function plainText(meaning: string): string {
 /** Shell executor options that users try as flags. Registered only so that the error can show the right syntax. */
 const EXECUTOR_OPTIONS = ['cwd', 'su'];
 
-/** Converts flags to job fields. */
 export function fieldsOf(flags: JobFlags): Record<string, unknown> {
   for (const name of EXECUTOR_OPTIONS) {
     if (flags[name] === undefined) continue;

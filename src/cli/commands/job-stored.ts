@@ -4,7 +4,6 @@ import { parseItems, parseReply } from '../../client/client.ts';
 import { askList } from '../../client/pages.ts';
 import { type Document, type Session, textOf } from './client-command.ts';
 
-/** Returns undefined if the job does not exist. */
 export async function storedJob({ ask }: Pick<Session, 'ask'>, document: Document): Promise<Document | undefined> {
   const name = textOf(document['name']);
   try {

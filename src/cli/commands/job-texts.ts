@@ -9,7 +9,6 @@ export interface JobText {
   /** A job, or a list of jobs. */
   readonly value: unknown;
   readonly place: Omit<JobPlace, 'item'>;
-  /** Parser warnings. */
   readonly warnings?: readonly string[];
 }
 

@@ -46,10 +46,8 @@ const FOR_CRON: ReadonlySet<string> = new Set([
   'CONTENT_TRANSFER_ENCODING',
 ]);
 
-/** Cron's defaults. */
 const STANDARD = { SHELL: '/bin/sh', PATH: '/usr/bin:/bin' };
 
-/** `home` is the user's home directory, if known. */
 export function environmentOf(
   variables: ReadonlyMap<string, Variable>,
   home: string | undefined,

@@ -9,7 +9,6 @@ import { Names, nameOfCommand, slug } from './job-names.ts';
 export interface CrontabOptions {
   /** Cron's time zone, unless the file sets `CRON_TZ`. */
   readonly zone: string;
-  /** Whether entries have a user column. */
   readonly hasUsers: boolean;
   /** The crontab's owner. Defaults to the user that runs the node. */
   readonly user?: string | undefined;

@@ -179,7 +179,6 @@ function withNumbers(text: string, name: string): string {
 interface ToldTime {
   readonly name: string;
   readonly schedule: string;
-  /** The next time as reported by Dkron. */
   readonly nextMs: number;
 }
 

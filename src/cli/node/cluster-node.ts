@@ -34,7 +34,6 @@ export function beginNode(kind: 'server' | 'agent', loaded: Loaded, version: str
   return { plainLog, log, stop, renewal, metrics, onStopProcess: stopProcessWith(log) };
 }
 
-/** The node configuration common to servers and agents. */
 export function clusterConfig(
   settings: Omit<ServerSettings, 'http'>,
   { identity, formation }: Pick<Member, 'identity' | 'formation'>,

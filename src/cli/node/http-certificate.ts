@@ -52,7 +52,6 @@ export class HttpCertificate implements DoorCertificate {
     );
   }
 
-  /** Reloads the certificate from its files. */
   async reload(): Promise<void> {
     const files = new SecretFiles();
     const pair = await readCertificate(files, this.#settings);

@@ -33,7 +33,6 @@ export function stopProcessWith(log: Log): StopProcess {
   };
 }
 
-/** Returns a new random ID. */
 export function mint(): string {
   return randomBytes(16).toString('hex');
 }
@@ -47,7 +46,6 @@ function machineBoot(): string {
   }
 }
 
-/** The configuration common to all nodes. */
 export function nodeConfig(settings: Omit<ServerSettings, 'http'>, version: string) {
   const { nodeName, cluster, tags, slots, defaultZone, defaultTargets, keepFiresMs, otelEndpoint } = settings;
   const minFreeBytes = settings.minFreeMib * 2 ** 20;

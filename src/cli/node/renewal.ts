@@ -73,7 +73,6 @@ export class Renewal {
     this.#tellThread = tell;
   }
 
-  /** The current notification configuration. */
   get post(): Post {
     return this.#post;
   }

@@ -77,7 +77,6 @@ export async function checkSecrets(
   return { secrets: { ...secrets, ...present({ certificate }) }, faults };
 }
 
-/** Whether the API token is derived from the cluster key. */
 export function hasDerivedToken({ apiTokenFile, join = [], insecureNoAuth }: Partial<NodeSettings>): boolean {
   return apiTokenFile === '' && join.length > 0 && insecureNoAuth !== true;
 }

@@ -20,7 +20,6 @@ code=$?
 kill "$guard"
 exit $code`;
 
-/** Returns undefined if `nats-server` is not installed. */
 export function findNatsServer(): string | undefined {
   // A release archive bundles one next to its Node.js.
   const packaged = join(dirname(process.execPath), '../nats-server');

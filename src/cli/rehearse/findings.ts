@@ -41,10 +41,8 @@ export class Findings {
   readonly #found = new Map<string, Finding>();
   /** Maps each pending run to the reason why it is waiting. */
   readonly #waits = new Map<string, string>();
-  /** The number of runs started. */
   runs = 0;
 
-  /** `nodes` returns the current nodes. */
   constructor(state: State, nodes: () => readonly Pick<LiveNode, 'tags'>[]) {
     this.#state = state;
     this.#nodes = nodes;

@@ -22,7 +22,6 @@ export interface NodeGone {
 export interface NodesOptions {
   readonly state: State;
   readonly leader: Leader;
-  /** Returns an attempt's duration. */
   readonly tookMs: (job: Job, run: RunRow) => number;
   /** How long a node may be silent before its session is closed. */
   readonly downMs: number;
@@ -35,7 +34,6 @@ export class NodesInTime implements Dispatching<NodeGone> {
   readonly isLeftToNext = false;
   readonly #options: NodesOptions;
   readonly #gone = new Set<string>();
-  /** The start time of each running attempt. */
   readonly #startedMs = new Map<string, number>();
 
   constructor(options: NodesOptions) {

@@ -34,7 +34,6 @@ import { VolatileStorage } from '../../store/volatile-storage.ts';
 import { type Finding, Findings } from './findings.ts';
 import { type NodeGone, NodesInTime } from './nodes-in-time.ts';
 
-/** The cluster and the period to simulate. */
 export interface Script {
   readonly fromMs: number;
   readonly untilMs: number;
@@ -66,7 +65,6 @@ export interface ScriptedNode
 
 export interface Rehearsed {
   readonly findings: readonly Finding[];
-  /** The number of runs started. */
   readonly runs: number;
   /** Where the simulation ended, which is earlier than requested if it hit `runsMax`. */
   readonly untilMs: number;
@@ -175,7 +173,6 @@ class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
     });
   }
 
-  /** Builds the initial cluster state. */
   #setUp(): void {
     const { fromMs: nowMs, settings, nodes, limits, calendars, jobs } = this.#script;
     this.#apply({ type: 'genesis', nowMs, cluster: 'rehearsal', settings });

@@ -61,7 +61,6 @@ export function text<const Key extends string>(
   return { key, placeholder, standards, ...words, read: (given: string) => given };
 }
 
-/** Defines a boolean flag. */
 export function flag<const Key extends string>(
   key: Key,
   standards: Row['standards'],
@@ -70,7 +69,6 @@ export function flag<const Key extends string>(
   return { key, placeholder: '', standards, allowed: 'true or false', ...words, read: readYesNo };
 }
 
-/** The parsed settings type for a table. */
 export type SettingsOf<Table extends Readonly<Record<string, Row>>> = {
   readonly [Name in keyof Table as Table[Name]['key']]: ValueOf<Table[Name]>;
 };
