@@ -4,11 +4,11 @@ import { dirname, join, posix, relative, sep } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
-/** What a reader may rely on in every file. The linter checks some of it too; this is the second look. */
+/** Rules that hold for every source file. This is the only check of the layer rules. */
 const LINES_MAX = 500;
 
-/** Bottom to top; folders in one row are strangers. */
-const FLOORS: readonly (readonly string[])[] = [
+/** Bottom to top. Folders in one row do not import each other. */
+const LAYERS: readonly (readonly string[])[] = [
   ['base'],
   ['jobs', 'actors'],
   ['store', 'cluster', 'messages'],
@@ -20,7 +20,7 @@ const FLOORS: readonly (readonly string[])[] = [
   ['cli'],
 ];
 
-/** By the technology that they bind, or, of executors, by what they start. */
+/** Adapters are named after the technology that they bind, and executors after what they start. */
 const ADAPTER =
   /^(level|nats|piscina|fastify|prom|pino|statsd|otel|system|worker|intl|comlink)-|-(executor|client)\.ts$/;
 const ENTRY = /^src\/(main\.ts$|node\/node\.ts$|cli\/|client\/)|\.worker\.ts$|^src\/actors\/thread-entry\.ts$/;
@@ -32,7 +32,7 @@ test('no file has more than 500 lines', () => {
   assert.deepEqual(long, []);
 });
 
-test('a file imports only from its own folder and from the floors below', () => {
+test('a file imports only from its own folder and from the layers below', () => {
   const wrong: string[] = [];
   for (const { path, text } of SOURCES) {
     for (const target of importsOf(text)) {
@@ -45,13 +45,14 @@ test('a file imports only from its own folder and from the floors below', () => 
   assert.deepEqual(wrong, []);
 });
 
-test('no two rooms of a folder import each other', () => {
+test('no two subfolders import each other', () => {
   const ways = new Set<string>();
   for (const { path, text } of SOURCES) {
-    const room = posix.dirname(path);
+    const folder = posix.dirname(path);
     for (const target of importsOf(text)) {
-      const other = posix.dirname(posix.normalize(posix.join(room, target)));
-      if (target.startsWith('.') && isRoom(room) && isRoom(other) && room !== other) ways.add(`${room} ${other}`);
+      const other = posix.dirname(posix.normalize(posix.join(folder, target)));
+      if (target.startsWith('.') && isSubfolder(folder) && isSubfolder(other) && folder !== other)
+        ways.add(`${folder} ${other}`);
     }
   }
   const both = [...ways].filter((way) => ways.has(way.split(' ').reverse().join(' ')));
@@ -158,14 +159,14 @@ function importsOf(text: string): string[] {
   );
 }
 
-/** Files that lie in `src/` itself are the top floor, and only they import one another. */
+/** Files directly in `src/` are the top layer, and only they import one another. */
 function isBelow(path: string, imported: string): boolean {
   const [source, target] = [folderOf(path), folderOf(imported)];
   if (source === target) return true;
-  const sourceFloor = source === '' ? FLOORS.length : floorOf(source);
-  const targetFloor = target === '' ? FLOORS.length : floorOf(target);
+  const sourceLayer = source === '' ? LAYERS.length : layerOf(source);
+  const targetLayer = target === '' ? LAYERS.length : layerOf(target);
   if (source === 'cli') return true;
-  return targetFloor < sourceFloor;
+  return targetLayer < sourceLayer;
 }
 
 function folderOf(path: string): string {
@@ -173,15 +174,14 @@ function folderOf(path: string): string {
   return rest.length === 0 ? '' : (folder ?? '');
 }
 
-/** A folder within one that has a floor. */
-function isRoom(folder: string): boolean {
+function isSubfolder(folder: string): boolean {
   return folder.split('/').length > 2;
 }
 
-function floorOf(folder: string): number {
-  const floor = FLOORS.findIndex((folders) => folders.includes(folder));
-  assert.notEqual(floor, -1, `src/${folder} has no floor`);
-  return floor;
+function layerOf(folder: string): number {
+  const layer = LAYERS.findIndex((folders) => folders.includes(folder));
+  assert.notEqual(layer, -1, `src/${folder} has no layer`);
+  return layer;
 }
 
 /** Without comments, which may talk about what code must not do. */
