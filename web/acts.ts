@@ -1,4 +1,4 @@
-/** What the page can do, by the names of the API's operations, and the least role for each as their table has it. */
+/** The API operations that the UI offers, with the minimum role for each. Must match the API's operation table. */
 import type { Role } from '../src/jobs/role.ts';
 
 export const ACTS = {

@@ -1,14 +1,14 @@
-/** What a page shows stands in its address, so that a link shows the same to others. */
+/** Keeps view state in the URL's query string, so that links can be shared. */
 import { useSearchParams } from 'wouter';
 
-/** Reads a field of the address, '' where it has none, and writes it; '' takes it away. */
+/** Returns a getter and a setter for query parameters. The empty string stands for an absent parameter. */
 export function useAddress(): readonly [(field: string) => string, (field: string, value: string) => void] {
   const [params, setParams] = useSearchParams();
   const write = (field: string, value: string) => {
     setParams(
       (before) => {
         const next = new URLSearchParams(before);
-        // Another filter has other pages.
+        // Changing a filter resets pagination.
         if (field !== 'page' && field !== 'span') next.delete('page');
         if (value === '') next.delete(field);
         else next.set(field, value);

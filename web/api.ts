@@ -1,11 +1,11 @@
-/** Calls of the public API, at the server that the page came from, with the token of whoever is signed in. */
+/** HTTP client for the public API of the server that served the UI. Sends the signed-in user's token. */
 import type { Problem } from '../src/api/rows/answers.ts';
 import { readStaleness, type Staleness } from '../src/jobs/staleness.ts';
 import { isKnown, keyOf, noteAnswer } from './order-keys.ts';
 import { ROOT } from './root.ts';
 import { tokenHere } from './sign-in.ts';
 
-/** The server refuses a call, in its own words. */
+/** An error response from the server. */
 export class Refusal extends Error {
   readonly status: number;
   readonly faults: readonly Fault[];
@@ -23,11 +23,11 @@ export type Fault = NonNullable<Problem['errors']>[number];
 
 export interface Reply<Body> {
   readonly body: Body;
-  /** The length of a list, all pages together. */
+  /** The total number of items across all pages. */
   readonly total: number;
   readonly warning: string | null;
   readonly node: string | null;
-  /** The applied index that the answer shows; 0 if the server names none. */
+  /** The applied log index that the response reflects, or 0 if the server sent none. */
   readonly index: number;
   /** Null if the data is up to date. */
   readonly staleness: Staleness | null;
@@ -55,10 +55,10 @@ export async function ask<Body>(path: string, request: Request = {}): Promise<Re
   };
 }
 
-/** The answer as it comes, for what is read while it grows. Throws a refusal for every other status than success. */
+/** Returns the raw response, for streaming. Throws on an error status. Retries writes with an idempotency key. */
 export async function open(path: string, request: Request): Promise<Response> {
   const { method = 'GET', body, headers, signal } = request;
-  // A check stores nothing.
+  // A check is a POST but writes nothing.
   if (method === 'GET' || path === '/v1/check') return send(path, request);
   const order = JSON.stringify([method, path, body, headers]);
   const key = keyOf(path, order);
@@ -76,7 +76,7 @@ export async function open(path: string, request: Request): Promise<Response> {
   }
 }
 
-/** Whether the order may have been carried out: no answer, a server that cannot know, or a proxy that has lost its server. */
+/** Whether a failed request may still have taken effect: there was no response, or a 502, 503 or 504. */
 export function isUnsure(error: unknown): boolean {
   return !(error instanceof Refusal) || [502, 503, 504].includes(error.status);
 }
@@ -97,10 +97,9 @@ async function send(path: string, { method = 'GET', body, signal, headers }: Req
   throw new Refusal(response.status, problem.detail ?? `the server answered ${response.status}`, problem);
 }
 
-/** A part of an address, of whatever text. */
 export const part = encodeURIComponent;
 
-/** Without the fields that ask for nothing. */
+/** Builds a query string, omitting empty values. */
 export function query(fields: Readonly<Record<string, string | number | null | undefined>>): string {
   const given = Object.entries(fields).filter(([, value]) => value !== undefined && value !== null && value !== '');
   const text = new URLSearchParams(given.map(([name, value]) => [name, String(value)])).toString();
@@ -111,7 +110,7 @@ function decodeWarning(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    // A percent sign that was meant as one.
+    // The text contains a literal percent sign.
     return text;
   }
 }

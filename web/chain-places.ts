@@ -1,22 +1,25 @@
-/** Where the jobs of a chain stand: each in a column right of all that it waits for, and in rows that keep arrows from crossing. */
+/**
+ * Layered layout of a dependency graph: each job is to the right of its parents, and rows are ordered to reduce
+ * crossings.
+ */
 import type { Arrow } from './chain.ts';
 
 export interface Place {
   readonly column: number;
-  /** May lie between two rows, so that short columns stand in the middle. */
+  /** May be fractional, so that short columns are centred. */
   readonly row: number;
 }
 
 export interface Picture {
   readonly columns: number;
   readonly rows: number;
-  /** In the order in which they are read: column after column. */
+  /** In reading order, column by column. */
   readonly jobs: readonly (readonly [name: string, place: Place])[];
-  /** The places that an arrow goes through, ends included: it passes between the jobs of columns that it crosses. */
+  /** Each edge with its path: both endpoints and a waypoint in every column that it crosses. */
   readonly arrows: readonly (readonly [arrow: Arrow, way: readonly Place[]])[];
 }
 
-/** With more places between jobs the picture would be large and empty: arrows pass behind jobs then. */
+/** Limits waypoints to keep the layout compact. Further edges pass behind jobs. */
 const BETWEEN_MAX = 100;
 const SWEEPS = 4;
 
@@ -51,7 +54,7 @@ function columnsOf(names: readonly string[], arrows: readonly Arrow[]): Readonly
   const columnOf = (name: string): number => {
     const known = columns.get(name);
     if (known !== undefined) return known;
-    // Answers of different ages may make a ring.
+    // Responses fetched at different times may form a cycle.
     columns.set(name, 0);
     const before = arrows.filter(({ to }) => to === name).map(({ from }) => columnOf(from));
     const column = Math.max(-1, ...before) + 1;
@@ -59,7 +62,7 @@ function columnsOf(names: readonly string[], arrows: readonly Arrow[]): Readonly
     return column;
   };
   for (const name of names) columnOf(name);
-  // A job that waits for none stands right before those that it starts.
+  // Move each root to the column just before its nearest child.
   for (const name of names) {
     const after = arrows.filter(({ from }) => from === name).map(({ to }) => columnOf(to));
     const isFirst = !arrows.some(({ to }) => to === name);
@@ -68,7 +71,7 @@ function columnsOf(names: readonly string[], arrows: readonly Arrow[]): Readonly
   return columns;
 }
 
-/** Sorts each column by where its neighbours of one side stand, from the left and from the right in turn. */
+/** Barycentre heuristic: sorts each column by the mean position of its neighbours, sweeping in alternate directions. */
 function sortRows(columns: readonly string[][], ways: readonly (readonly string[])[]): void {
   const before = new Map<string, string[]>();
   const behind = new Map<string, string[]>();
@@ -79,7 +82,7 @@ function sortRows(columns: readonly string[][], ways: readonly (readonly string[
       behind.set(from, [...(behind.get(from) ?? []), to]);
     }
   }
-  /** From 0, at the top, to 1. */
+  /** Relative vertical positions, from 0 (top) to 1. */
   const heights = new Map<string, number>();
   const note = (ids: readonly string[]) => {
     for (const [at, id] of ids.entries()) heights.set(id, (at + 0.5) / ids.length);

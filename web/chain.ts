@@ -1,11 +1,10 @@
-/** The jobs that start a job, and those that it starts, with how they are joined. The names come from the answers of all that are near. */
+/** Builds the dependency graph around a job from the jobs loaded so far. */
 import type { End } from '../src/jobs/after-jobs.ts';
 import type { StartsBy } from '../src/jobs/starts-by.ts';
 
-/** The nearest ones are shown. */
+/** Larger graphs are cut to the nearest jobs. */
 export const JOBS_MAX = 50;
 
-/** A job, as far as a chain looks at it. */
 export interface Linked {
   readonly startsBy: StartsBy;
   readonly children: readonly string[];
@@ -13,23 +12,23 @@ export interface Linked {
 
 export interface Chain {
   readonly names: readonly string[];
-  /** So many others are known of. */
+  /** The number of known jobs that were omitted. */
   readonly more: number;
 }
 
-/** `jobs`: those whose answers are here. With each of them the chain grows, until it has `JOBS_MAX`. */
+/** `jobs` holds the jobs loaded so far. The graph grows as more are loaded, up to `JOBS_MAX`. */
 export function chainOf(name: string, jobs: ReadonlyMap<string, Linked>): Chain {
   const parentsOf = (one: string) => jobs.get(one)?.startsBy.parents ?? [];
   const above = reached(name, parentsOf);
   const below = reached(name, (one) => jobs.get(one)?.children ?? []);
   const nearest = above.flatMap((one, at) => [one, ...below.slice(at, at + 1)]);
-  // Jobs below may wait for others too.
+  // Descendants may have other parents.
   const beside = below.slice(1).flatMap(parentsOf);
   const all = [...new Set([...nearest, ...below, ...beside])];
   return { names: all.slice(0, JOBS_MAX), more: Math.max(0, all.length - JOBS_MAX) };
 }
 
-/** The nearest first, from the job itself on. */
+/** Breadth-first traversal, starting with the job itself. */
 function reached(name: string, nextOf: (name: string) => readonly string[]): readonly string[] {
   const found = new Set([name]);
   for (const one of found) for (const next of nextOf(one)) found.add(next);
@@ -40,7 +39,7 @@ export interface Arrow {
   readonly from: string;
   readonly to: string;
   readonly end: End;
-  /** The first of several such ends starts the job. */
+  /** Any one of several parents triggers the job. */
   readonly isOneEnough: boolean;
 }
 

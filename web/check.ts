@@ -1,4 +1,4 @@
-/** The server judges a job while somebody writes it. */
+/** Server-side validation of a job while it is being edited. */
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import type { Check } from '../src/api/rows/job-answers.ts';
 import { ask, Refusal } from './api.ts';
@@ -10,7 +10,7 @@ export interface Checked {
   readonly refusal: Refusal | undefined;
 }
 
-/** `null`: nothing is asked. */
+/** Pass null to disable the query. */
 export function useCheck(document: Document | null): Checked {
   const settled = useSettled(document === null ? null : JSON.stringify(document));
   const { data = NOTHING } = useQuery({
@@ -24,7 +24,7 @@ export function useCheck(document: Document | null): Checked {
 
 const NOTHING: Checked = { answer: undefined, refusal: undefined };
 
-/** A refusal is an answer like any other: what is wrong stays in sight until the next one is here. */
+/** Returns a validation error as data, so that it stays visible until the next response arrives. */
 async function judge(body: string, signal: AbortSignal): Promise<Checked> {
   try {
     const reply = await ask<Check>('/v1/check', { method: 'POST', body, signal });
@@ -41,8 +41,8 @@ const OF_TIMING = [
 ];
 
 /**
- * The next times, whatever else is wrong with the job. Those of a stored job count from its first put, so the server must know
- * which job is meant: `name`.
+ * Returns the next scheduled times, even if unrelated fields are invalid. `name` identifies an existing job, whose
+ * intervals count from its creation.
  */
 export function useTiming(document: Document, check: Checked, name: string | undefined): Check | undefined {
   const isPlanned = OF_TIMING.some((field) => document[field]);

@@ -1,6 +1,6 @@
 /**
- * Loading and changing data: what is shown stays until newer data is here. The server says what has changed; without its events
- * the page asks again and again, and a slow server less often.
+ * Query and mutation hooks. Previous data stays visible while it is refetched. Change events trigger refetches; without
+ * the event stream the UI polls, less often if the server is slow.
  */
 import {
   keepPreviousData,
@@ -23,14 +23,14 @@ import { signIn, tokenHere } from './sign-in.ts';
 
 export const SOON_MS = 2_000;
 export const LATER_MS = 10_000;
-/** While the server says what changes. */
+/** Polling interval while the event stream is connected. */
 const CALM_MS = 30_000;
-/** The page takes no more than this part of a server's time. */
+/** The largest fraction of time that a polled query may spend waiting for the server. */
 const SHARE = 1 / 40;
 const RETRY_MS_MAX = 5_000;
 /**
- * Asked again and again, to learn soon that the server is away: a machine that has died refuses no connection. It also says whether
- * the token still counts.
+ * Polled with a short timeout to detect an unreachable server, because connections to a dead machine hang. Also detects
+ * a token that is no longer valid.
  */
 export const SMALLEST = '/v1/whoami';
 const SMALLEST_MS = 5_000;
@@ -38,7 +38,7 @@ const ANSWER_MS = 60_000;
 /** The cheapest read of the state. Its headers tell whether the server's data is stale. */
 const STALENESS_PROBE = '/v1/settings';
 
-/** Whoever was signed in is a stranger now: the smallest question brings the page to the sign-in. */
+/** After a 401, refetch the probe, whose failure shows the sign-in form. */
 const lookForStranger = (error: Error, path?: unknown) => {
   if (error instanceof Refusal && error.status === 401 && path !== SMALLEST)
     void client.invalidateQueries({ queryKey: [SMALLEST] });
@@ -49,7 +49,7 @@ export const client: QueryClient = new QueryClient({
   mutationCache: new MutationCache({ onError: (error) => lookForStranger(error) }),
   defaultOptions: {
     queries: {
-      // What the server refuses it refuses again; everything else is a server that is away for a moment.
+      // Client errors are permanent. Anything else may be transient.
       retry: (count, error) => !(error instanceof Refusal && error.status < 500) && count < 3,
       retryDelay: (count) => Math.min(500 * 2 ** count, RETRY_MS_MAX),
       placeholderData: keepPreviousData,
@@ -64,19 +64,19 @@ export function startEvents(): void {
     (change, index) => reloadChanged(client, change, index),
     () => void client.refetchQueries({ type: 'active' }),
   );
-  // The stream of events may stay open without a network, and the next question is far off then.
+  // The event stream may stay open while offline, and the next poll may be a long way off.
   addEventListener('offline', () => void client.invalidateQueries({ queryKey: [SMALLEST] }));
-  // Nothing that one person saw is left for the next one.
+  // Do not leave one user's data for the next.
   signIn.addEventListener('changed', () => {
     if (tokenHere() === null) dropDrafts();
     void client.resetQueries();
   });
 }
 
-/** `path`: what was asked; while another answer is on its way, the one before is shown. */
+/** `path` identifies the request, because the previous response is shown while the next one loads. */
 type Timed<Body> = Reply<Body> & { readonly tookMs: number; readonly path: string | null };
 
-/** `null`: nothing is asked yet. */
+/** A null path disables the query. */
 export function useApi<Body>(
   path: string | null,
   everyMs: number | false = LATER_MS,
@@ -97,13 +97,13 @@ function probeStaleness(): void {
     void client.refetchQueries({ queryKey }, { cancelRefetch: false });
 }
 
-/** The same for several at once, with answers in the order of the paths. */
+/** Like `useApi` for several paths. Results are in the same order. */
 export function useEach<Body>(paths: readonly string[]): readonly UseQueryResult<Timed<Body>>[] {
   return useQueries({ queries: paths.map((path) => question<Body>(path, LATER_MS, ask)) });
 }
 
 function question<Body>(path: string | null, everyMs: number | false, load: typeof ask<Body>) {
-  // How far the logs are, and who waits to join, no event tells.
+  // No event reports replication progress or servers waiting to join, so keep polling.
   const isMeasured = path === '/v1/cluster' && everyMs === SOON_MS;
   return queryOptions({
     queryKey: [path],
@@ -119,13 +119,13 @@ function question<Body>(path: string | null, everyMs: number | false, load: type
     refetchInterval:
       everyMs !== false &&
       (({ state }) => {
-        // The same token is wrong again: the server notes each try.
+        // Stop polling after a 401: the server records every failed attempt.
         const isStranger = state.error instanceof Refusal && state.error.status === 401;
         if (!isStranger && path === STALENESS_PROBE && state.data?.staleness) return SOON_MS;
         const pauseMs = hasEvents() && !isMeasured ? CALM_MS : everyMs;
         return !isStranger && Math.max(pauseMs, (state.data?.tookMs ?? 0) / SHARE);
       }),
-    // An answer that says the same draws nothing anew.
+    // Keep the old object if nothing changed, to avoid a re-render.
     structuralSharing: (before, after) => {
       const [old, fresh] = [before as Timed<Body> | undefined, after as Timed<Body>];
       return old !== undefined && isSame(old, fresh) ? old : fresh;
@@ -133,7 +133,7 @@ function question<Body>(path: string | null, everyMs: number | false, load: type
   });
 }
 
-/** All pages of a list, asked for once. `null`: nothing is asked yet. */
+/** Loads all pages of a list, without polling. A null path disables the query. */
 export function useAll<Item>(path: string | null): UseQueryResult<readonly Item[]> {
   return useQuery({
     queryKey: ['all', path],
@@ -155,7 +155,10 @@ export interface Page<Item> {
   readonly next: string | null;
 }
 
-/** An answer may be short, since the server reads so many rows for it and no more: then it is asked on, `answersMax` times in all. */
+/**
+ * The server scans a limited number of rows per request, so a page may be short. The returned loader follows the cursor
+ * until it has `limit` items or has made `answersMax` requests.
+ */
 export function askOn<Item>(limit: number, answersMax: number): typeof ask<Page<Item>> {
   return async (path, request) => {
     const reply = await ask<Page<Item>>(path, request);
@@ -179,16 +182,16 @@ export interface Order<Body = unknown> {
   readonly path: string;
   readonly body?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Holds the next order back. */
+  /** Awaited before the next request is sent. */
   readonly untilDone?: (answer: Body) => Promise<void>;
 }
 
-/** What the order to run a job answers. */
+/** The response to a request to run a job. */
 export interface Started {
   readonly run?: { readonly id: string };
 }
 
-/** Orders, one after another; what is wrong with one keeps none of the others out. All that is shown is loaded anew after them. */
+/** Sends write requests in sequence, continuing after an error response, and then refetches all queries. */
 export function useOrders<Body = unknown>(mutationKey: readonly string[] = []) {
   const isForeign = useForeign() !== undefined;
   const mutation = useMutation({
@@ -212,6 +215,6 @@ export function useOrders<Body = unknown>(mutationKey: readonly string[] = []) {
     },
     onSettled: () => client.invalidateQueries(),
   });
-  // For the buttons that give orders.
+  // `isOff` disables the buttons that trigger the mutation.
   return { ...mutation, isOff: mutation.isPending || isForeign };
 }

@@ -1,6 +1,6 @@
-/** Mails and programs for Dkron link to its own page, whose addresses stand behind a `#`: `/ui/#/jobs/backup/show/executions`. */
+/** Translates links to Dkron's UI, such as `/ui/#/jobs/backup/show/executions`, which emails and tools still use. */
 
-/** The address here, from the root of the page; undefined for any other text. */
+/** Returns the equivalent path relative to the UI root, or undefined if there is none. */
 export function fromDkron(hash: string): string | undefined {
   const [, place = '', name = ''] = /^#\/(\w*)(?:\/([^/?]+))?/.exec(hash) ?? [];
   if (place === 'busy') return '/runs';

@@ -1,4 +1,4 @@
-/** The text of a job that is being written, and its fields: form and JSON are two looks at one thing. */
+/** Parses and edits the JSON document of a job, which the form and the JSON editor share. */
 import { DOCUMENT_FIELDS } from '../src/jobs/job-fields.ts';
 import { parseExactly } from './exact-json.ts';
 
@@ -22,7 +22,7 @@ export function writeDraft(document: Document): string {
   return JSON.stringify(document, null, 2);
 }
 
-/** At a path such as `executor_config.command`. All after the first dot is one key, which may have dots of its own. */
+/** Reads a path such as `executor_config.command`. Everything after the first dot is a single key. */
 export function valueAt(document: Document, path: string): unknown {
   const [field = '', key] = partsOf(path);
   const value = Object.hasOwn(document, field) ? document[field] : undefined;
@@ -30,7 +30,7 @@ export function valueAt(document: Document, path: string): unknown {
   return isDocument(value) && Object.hasOwn(value, key) ? value[key] : undefined;
 }
 
-/** Undefined takes the field away, and an object that is empty then. */
+/** Undefined removes the field, and its parent object if that becomes empty. */
 export function withValue(document: Document, path: string, value: unknown): Document {
   const [field = '', key] = partsOf(path);
   if (key === undefined) return withEntry(document, field, value);
@@ -47,12 +47,11 @@ export function isSame(one: unknown, other: unknown): boolean {
   return JSON.stringify(one) === JSON.stringify(other);
 }
 
-/** Values of the fields that a job leaves out. */
 const DEFAULTS: Document = Object.fromEntries(
   DOCUMENT_FIELDS.map(({ json, kind, standard }) => [json, standard === null ? null : kind.write(standard)]),
 );
 
-/** The fields of a stored job that differ from their defaults, as a put takes them; not those that the server adds. */
+/** Returns the job's definition without default values and server-generated fields. */
 export function definitionOf(job: object): Document {
   const document = job as Document;
   const stated = Object.keys(DEFAULTS)
@@ -66,7 +65,7 @@ function isDefault(value: unknown, standard: unknown): boolean {
   return value === null || value === undefined || isSame(value, standard) || (standard === null && isEmptyObject);
 }
 
-/** `command` in place of the shell executor and its two options: most jobs are written so. */
+/** Rewrites a shell executor and its options to the `command` shorthand. */
 function inShort(document: Document): Document {
   const { executor, executor_config: config, ...rest } = document;
   if (executor !== 'shell' || !isDocument(config) || config['shell'] !== 'true') return document;

@@ -1,25 +1,25 @@
-/** The tab keeps text that is not saved yet: on other pages, after a reload, and while the server asks for a token. */
+/** Keeps unsaved drafts in session storage, so that they survive navigation, reloads and signing in again. */
 import type { Document } from './draft.ts';
 import { parseExactly } from './exact-json.ts';
 
-/** The version that somebody began to change. */
+/** The version that an edit is based on. */
 export interface Base {
   readonly document: Document;
-  /** The job's `modified_index`; null: there is no such job yet. */
+  /** The job's `modified_index`, or null if the job does not exist. */
   readonly index: number | null;
 }
 
 export interface KeptDraft {
   readonly text: string;
   readonly base: Base;
-  /** The options of executors that were tried, by executor. */
+  /** Options entered for other executors, restored if the user switches back. */
   readonly aside: readonly (readonly [executor: string, fields: Document])[];
 }
 
 const PREFIX = 'carillon-draft ';
 const DRAFTS_MAX = 20;
 
-/** `page`: such as `edit nightly-report`. */
+/** `page` is a key such as `edit nightly-report`. */
 export function keptDraft(page: string): KeptDraft | undefined {
   const text = sessionStorage.getItem(PREFIX + page);
   return text === null ? undefined : (parseExactly(text) as KeptDraft);
@@ -31,7 +31,7 @@ export function keepDraft(page: string, draft: KeptDraft): void {
   try {
     sessionStorage.setItem(PREFIX + page, JSON.stringify(draft));
   } catch {
-    // The tab has no room for it. The browser still asks before the page is left.
+    // Storage is full. The browser still warns before the user leaves the page.
   }
 }
 

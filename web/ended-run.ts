@@ -1,4 +1,4 @@
-/** Waits for the end of a run, however long it takes: by short questions, which no proxy cuts off. */
+/** Waits for a run to finish, using long polls that are short enough to avoid proxy timeouts. */
 import type { WholeRun } from '../src/api/rows/run-answers.ts';
 import { ask, isUnsure, part, Refusal } from './api.ts';
 
@@ -10,9 +10,9 @@ export async function untilEnded(run: string): Promise<void> {
       const { body } = await ask<WholeRun>(`/v1/runs/${part(run)}?wait=20s`);
       if (body.finished_at !== null) return;
     } catch (error) {
-      // It went with its job.
+      // The run was deleted with its job.
       if (error instanceof Refusal && error.status === 404) return;
-      // The run goes on while its server is away, or has too many such questions.
+      // The run continues while the server is unreachable or has too many long polls.
       const isLater = isUnsure(error) || (error instanceof Refusal && error.status === 429);
       if (!isLater) throw error;
       await new Promise((resolve) => setTimeout(resolve, RETRY_MS));

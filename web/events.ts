@@ -1,10 +1,10 @@
-/** What changes, told by the server over one connection for the whole tab. While there is none, the page asks again and again. */
+/** Subscribes to the server's change events over one connection per tab. */
 import type { ChangeEvent } from '../src/api/rows/cluster-answers.ts';
 import { open, Refusal } from './api.ts';
 import { eventsOf } from './server-events.ts';
 import { signIn } from './sign-in.ts';
 
-/** `index`: answers of that index or a later one show the change. */
+/** Responses at `index` or later include the change. */
 export type ChangeListener = (change: ChangeEvent, index: number) => void;
 
 const RETRY_MS = 1_000;
@@ -12,18 +12,18 @@ const RETRY_MS_MAX = 60_000;
 
 let isOpen = false;
 
-/** Whether changes are told now. */
+/** Whether the event stream is connected. */
 export function hasEvents(): boolean {
   return isOpen;
 }
 
 /**
- * For the life of the tab. `onChange` first hears that all has changed, after each break too; `onLost` that nothing is told for
- * a while.
+ * Subscribes for the lifetime of the tab. The first event of every connection reports that everything has changed.
+ * `onLost` is called when the connection drops.
  */
 export function followEvents(onChange: ChangeListener, onLost: () => void): void {
   let stop = new AbortController();
-  // A browser has six connections to a server for all of its tabs, so those that nobody looks at hold none.
+  // Browsers allow six connections per server across all tabs, so hidden tabs disconnect.
   const look = () => {
     stop.abort();
     stop = new AbortController();
@@ -46,7 +46,7 @@ async function follow(signal: AbortSignal, onChange: ChangeListener, onLost: () 
         onChange(event, Number(id));
       }
     } catch (error) {
-      // The same token is wrong again: the server notes each try.
+      // Do not retry a rejected token: the server records every failed attempt.
       if (error instanceof Refusal && error.status === 401) return;
     }
     if (signal.aborted) return;

@@ -1,11 +1,11 @@
-/** JSON whose numbers stay as they were written: 12345678901234567890 and 1.0 are saved as they were loaded. */
+/** Parses JSON losslessly, so that numbers such as 12345678901234567890 and 1.0 are saved unchanged. */
 
 interface ExactJson {
   parse(
     text: string,
     revive: (key: string, value: unknown, context?: { readonly source?: string }) => unknown,
   ): unknown;
-  /** Missing in browsers from before 2025: there a number is as exact as the browser makes it. */
+  /** Missing in browsers older than 2025, which fall back to ordinary numbers. */
   rawJSON?(text: string): unknown;
 }
 

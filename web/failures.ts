@@ -1,4 +1,4 @@
-/** What went wrong since a time that people choose, for the first look in the morning. */
+/** Loads the failures in a period that the user selects. */
 import type { Failures } from '../src/api/rows/run-answers.ts';
 import { useAddress } from './address.ts';
 import { query } from './api.ts';
@@ -7,7 +7,7 @@ import { LATER_MS, useApi } from './data.ts';
 import { EXEC_JOB } from './jobs.ts';
 import { clockAndZone, isInstant } from './time.ts';
 
-/** As the API takes them, and as they stand behind "since". */
+/** Each period's API value and the label that follows "since". */
 export const SINCE = [
   ['1h', 'an hour ago'],
   ['12h', '12 hours ago'],
@@ -19,11 +19,11 @@ export const SINCE = [
 const SINCE_DEFAULT = '24h';
 const KEY = 'since';
 
-/** A span, or an instant in ms; any other text in the address counts as none. The last choice is the next one's default. */
+/** Returns a duration or a timestamp in ms. Invalid URL values are ignored. The last choice becomes the default. */
 export function useSince(): readonly [string, (since: string) => void] {
   const [read, write] = useAddress();
   const choose = (since: string) => {
-    // An instant would be older each day.
+    // A timestamp would be a poor default, because it ages.
     if (isSpan(since)) localStorage.setItem(KEY, since);
     write('since', since);
   };
@@ -35,13 +35,15 @@ export function isSpan(since: string): boolean {
   return SINCE.some(([span]) => span === since);
 }
 
-/** `since yesterday`. */
+/** For example, `since yesterday`. */
 export function sinceWords(since: string, zone: string): string {
   const span = SINCE.find(([name]) => name === since);
   return `since ${span === undefined ? clockAndZone(Number(since), zone) : span[1]}`;
 }
 
-/** Others that need nobody any more are disabled, or were lines of `carillon exec`. */
+/**
+ * Whether the job has recovered. Disabled jobs and `carillon exec` commands also stop failing, but have not recovered.
+ */
 export function isMended({ is_lasting: isLasting, disabled, job }: Failure): boolean {
   return !isLasting && !disabled && job !== EXEC_JOB;
 }

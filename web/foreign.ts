@@ -1,11 +1,13 @@
-/** Whether the server takes this page for a foreign one: a proxy in front of it may hide the name that the browser knows. */
+/**
+ * Detects whether the server rejects this UI as cross-origin, which happens if a proxy hides the original host name.
+ */
 import { useQuery } from '@tanstack/react-query';
 import { ask, Refusal } from './api.ts';
 
-/** Stores nothing, and yet the browser sends `Origin` with it, as with each order. */
+/** Checking this job writes nothing, but the browser sends `Origin` as it does with every write. */
 const HARMLESS = { name: 'check', schedule: '@manually', command: 'true', targets: 1 };
 
-/** Why the server refuses all orders from here; undefined if it takes them. */
+/** Returns the reason why the server rejects writes from this origin, or undefined if it accepts them. */
 export function useForeign(): string | undefined {
   const { data } = useQuery({
     queryKey: ['foreign'],
@@ -15,13 +17,13 @@ export function useForeign(): string | undefined {
   return data ?? undefined;
 }
 
-/** An answer like any other, so that it is asked for once, and holds while it is asked for again. */
+/** Returns the rejection as data, so that it is cached and stays visible during a refetch. */
 async function whyForeign(signal: AbortSignal): Promise<string | null> {
   try {
     await ask('/v1/check', { method: 'POST', body: HARMLESS, signal });
     return null;
   } catch (error) {
-    // A token may be for other jobs than this one.
+    // The token may be scoped to other jobs.
     if (error instanceof Refusal && error.code === 'forbidden') return null;
     if (error instanceof Refusal && error.status === 403) return error.message;
     throw error;

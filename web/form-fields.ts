@@ -1,4 +1,4 @@
-/** The fields of the form. Most follow from the table of a job's fields; fields that most jobs need have words of their own. */
+/** Derives the job form's inputs from the tables of job fields and executor options. */
 
 import { DOCUMENT_FIELDS } from '../src/jobs/job-fields.ts';
 import { kindOf } from '../src/jobs/options/executor-kinds.ts';
@@ -21,7 +21,7 @@ import { executorOf, isShort } from './job-draft.ts';
 
 type Field = (typeof DOCUMENT_FIELDS)[number];
 
-/** These fields have places of their own in the form. */
+/** Fields with dedicated inputs in the form. */
 const MAIN = [
   'name',
   'schedule',
@@ -42,13 +42,13 @@ const MAIN = [
 const OF_SHELL = ['env', 'pipefail', 'processes', 'background'];
 const ELSEWHERE = ['command', 'executor', 'executor_config'];
 
-/** All other fields of a job, in the order of the manual. */
+/** Returns the remaining job fields, in reference order. */
 export function otherFields(document: Document): readonly Field[] {
   const placed = [...MAIN, ...ELSEWHERE, ...(executorOf(document) === 'shell' ? OF_SHELL : [])];
   return DOCUMENT_FIELDS.filter(({ json }) => !placed.includes(json));
 }
 
-/** Follows from the type that the manual names. `zone`: of the job; undefined: the server reads times by it as they are typed. */
+/** Picks a format by the field's documented type. If the job's `zone` is unknown, times are sent as typed. */
 export function formatOf({ kind: { type } }: Field, zone: string | undefined): Format {
   if (type.startsWith('object: ')) return VARIABLES;
   if (/^[0-9]+ to [0-9]+$/.test(type)) return NUMBER;
@@ -66,12 +66,12 @@ const FORMATS: ReadonlyMap<string, Format> = new Map([
   ['object of numbers', UNITS],
 ]);
 
-/** The values of a field that has a few words to choose from; else none. */
+/** Returns the values of an enum field, or an empty list for other fields. */
 export function wordsOf({ kind: { type } }: Field): readonly string[] {
   return /^`\w+`(, `\w+`)+$/.test(type) ? type.replaceAll('`', '').split(', ') : [];
 }
 
-/** Without the marks of the manual. */
+/** Returns the field's description without Markdown. */
 export function meaningOf({ meaning }: Field): string {
   return plainText(meaning);
 }
@@ -94,13 +94,13 @@ export interface OptionField {
   readonly known?: readonly string[];
 }
 
-/** By the type that the reference names. */
+/** Keyed by documented type. */
 const OPTION_FORMATS: ReadonlyMap<string, Format> = new Map([
   ['duration', DURATION],
   ['JSON', JSON_TEXT],
 ]);
 
-/** The options that people need for the executor, and all others that the job has. */
+/** Returns the executor's common options and any others that the job sets. */
 export function optionFields(document: Document): readonly OptionField[] {
   const options = Object.entries(kindOf(executorOf(document))?.options ?? {});
   const rows = options.flatMap(([key, { form, type }]) => (form === undefined ? [] : [{ key, type, ...form }]));
@@ -116,7 +116,7 @@ export function optionFields(document: Document): readonly OptionField[] {
   ];
 }
 
-/** Whether a field of the form shows what is wrong there. */
+/** Whether the form has an input that displays validation errors for `path`. */
 export function isShown(document: Document, path: string, isNew: boolean): boolean {
   const [field = ''] = path.split('.', 1);
   if (field === 'name') return isNew;

@@ -1,6 +1,6 @@
 /**
- * How the values of a job's fields are typed and shown. Text that cannot be read stays in the job as it was typed: the server refuses
- * it, and nothing is lost.
+ * Converts between job field values and input text. Unparsable text is kept as typed, for the server to reject, so that
+ * no input is lost.
  */
 import { goDuration } from '../src/jobs/duration.ts';
 import { isDocument } from './draft.ts';
@@ -9,10 +9,10 @@ import { BY_COMMA, BY_LINE, type PairsStyle, readPairs, writePairs } from './pai
 import { instantOf, offsetOf } from './time.ts';
 
 export interface Format {
-  /** Undefined: the field is taken away. */
+  /** Returns undefined to remove the field. */
   readonly read: (text: string) => unknown;
   readonly write: (value: unknown) => string;
-  /** Says of a text that `read` has left as it is what is wrong with it, better than the server can. */
+  /** Explains why `read` could not parse the text, more precisely than the server can. */
   readonly explain?: (text: string) => { readonly message: string; readonly allowed: string } | undefined;
   readonly lines?: number;
 }
@@ -20,7 +20,7 @@ export interface Format {
 export const LINE: Format = { read: (text) => text.trim() || undefined, write: plain };
 export const TEXT: Format = { read: (text) => (text === '' ? undefined : text), write: plain };
 
-/** `1,000` is a thousand, and `ALL` is `all`. */
+/** Accepts thousands separators and lower-cases keywords such as `ALL`. */
 export const NUMBER: Format = {
   read(text) {
     const word = text.trim();
@@ -32,10 +32,10 @@ export const NUMBER: Format = {
 
 const THOUSANDS = /^[0-9]{1,3}([,'’ _\u00a0\u202f][0-9]{3})+$/;
 
-/** `5 minutes` is `5m`, and `1 day` is `24h`. */
+/** Reads `5 minutes` as `5m`, and `1 day` as `24h`. */
 export const DURATION: Format = { read: (text) => readDuration(text) || undefined, write: plain };
 
-/** `512 MiB` is `512MB`. */
+/** Reads `512 MiB` as `512MB`. */
 export const SIZE: Format = {
   read: (text) =>
     text
@@ -52,7 +52,7 @@ export const JSON_TEXT: Format = {
   lines: 2,
 };
 
-/** Names with commas or blanks between them. */
+/** Names separated by commas, semicolons or whitespace. */
 export const NAMES: Format = {
   read(text) {
     const names = text.split(/[\s,;]+/).filter((name) => name !== '');
@@ -65,7 +65,7 @@ export const LABELS = pairs(BY_COMMA);
 export const VARIABLES = { ...pairs(BY_LINE), lines: 2 };
 export const UNITS: Format = { ...LABELS, read: (text) => withNumbers(LABELS.read(text)) };
 
-/** Day and time as the clocks of the zone show them; text with a zone of its own keeps it. */
+/** A local date and time in `zone`. Text with an explicit offset keeps it. */
 export function timeIn(zone: string): Format {
   return {
     read(text) {
@@ -88,7 +88,7 @@ export function writeInstant(atMs: number): string {
   return new Date(atMs).toISOString().replace('.000Z', 'Z');
 }
 
-/** As Go writes it; '' for nothing, and anything else as it was typed. */
+/** Converts to Go's duration syntax. Unparsable text is only trimmed. */
 export function readDuration(text: string): string {
   return goDuration(text) ?? text.trim();
 }

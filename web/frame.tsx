@@ -1,4 +1,4 @@
-/** What stands around each page: the menu, the search, the zone, and what is wrong with the connection. */
+/** The layout around every page: navigation, search, time zone selector and connection banners. */
 import { type ReactNode, useState, useSyncExternalStore } from 'react';
 import { Link, useLocation } from 'wouter';
 import type { Cluster } from '../src/api/rows/cluster-answers.ts';
@@ -25,7 +25,7 @@ const MENU = [
   ['/cluster', 'Cluster'],
 ] as const;
 
-/** Pages that the menu does not name, and those that lead there. */
+/** Maps pages without a menu item to the item to highlight. */
 const BEHIND: Readonly<Record<string, string>> = { '/new': '/jobs', '/calendars': '/upcoming' };
 
 const ZONES: readonly (readonly [ZoneChoice, string])[] = [
@@ -42,7 +42,7 @@ export function Frame({ children }: { readonly children: ReactNode }) {
   const staleness = useStaleness();
   const server = useApi(SMALLEST, SOON_MS);
   const stranger = server.error instanceof Refusal && server.error.status === 401 ? server.error : undefined;
-  // A new try takes nothing back before it has an answer.
+  // Keep the banner up while a retry is in flight.
   const hasFailed = server.isRefetchError && !(server.error instanceof Refusal);
   const isOnline = useIsOnline();
   const isAway = (server.failureCount > 1 || hasFailed) && stranger === undefined;
@@ -113,7 +113,6 @@ function StaleBanner({ staleness }: { readonly staleness: Staleness }): ReactNod
 
 const OFFLINE = 'This device is offline. The jobs go on without it.';
 
-/** The browser knows when it has no network at all. */
 function useIsOnline(): boolean {
   const subscribe = (listener: () => void) => {
     for (const event of ['online', 'offline']) addEventListener(event, listener);

@@ -1,20 +1,20 @@
-/** The cluster in words, as a colleague would say it. */
+/** Summarises cluster health for headlines and banners. */
 import type { Cluster, Member } from '../src/api/rows/cluster-answers.ts';
 import { useApi } from './data.ts';
 import { capital } from './words.ts';
 
-/** Without a leader nothing starts, and nobody knows for sure who is there. */
+/** Whether the cluster has a leader. Without one no run starts, and node status is unreliable. */
 export function useIsLed(): boolean {
   return useApi<Cluster>('/v1/cluster').data?.body.leader !== null;
 }
 
 const NUMBERS = ['No', 'One', 'Two', 'Three', 'Four', 'Five', 'Six', 'Seven', 'Eight', 'Nine'];
 
-/** Jobs that need somebody, and jobs that failed since some time and went well again. */
+/** Counts of jobs that need attention (`needs`) and jobs that failed but have recovered (`over`). */
 interface Troubles {
   readonly needs: number;
   readonly over: number;
-  /** Jobs that fail, and that somebody mends. */
+  /** Failing jobs that have been acknowledged. */
   readonly taken: number;
   readonly since: string;
 }
@@ -33,7 +33,7 @@ export function headline(cluster: Cluster | undefined, troubles: Troubles | unde
   return over === 0 ? 'All is well.' : `All is well now. ${NUMBERS[over] ?? over} had failed ${since}.`;
 }
 
-/** What becomes of the jobs while the server that shows the page does not answer. */
+/** Describes the effect on jobs if the server that served the UI is down. */
 export function withoutThisServer(cluster: Cluster | undefined): string {
   const voters = cluster?.servers.filter(({ role }) => role === 'voter') ?? [];
   if (voters.length === 0) return 'Jobs go on as long as most servers live.';
@@ -49,7 +49,7 @@ export function awayServers({ servers }: Cluster): number {
   return servers.filter(({ alive }) => alive === false).length;
 }
 
-/** What somebody has to do about the servers: undefined where all is well. */
+/** Returns the cluster problem that needs attention, if any. */
 export function needOfCluster(cluster: Cluster): { readonly title: string; readonly why: string } | undefined {
   const away = cluster.servers.filter(({ alive }) => alive === false).map(({ name }) => name);
   if (cluster.leader === null)

@@ -1,4 +1,4 @@
-/** A job while it is being written: its text, its fields, and what to go back to. */
+/** State of the job editor: the text, the parsed document and the base version. */
 import { useEffect, useMemo, useRef, useState } from 'react';
 import { kindOf } from '../src/jobs/options/executor-kinds.ts';
 import { type Document, type Draft, readDraft, valueAt, withValue, writeDraft } from './draft.ts';
@@ -8,18 +8,18 @@ import { say } from './notices.ts';
 export interface JobDraft {
   readonly text: string;
   readonly draft: Draft;
-  /** The last text that could be read. */
+  /** The last successfully parsed document. */
   readonly document: Document;
   readonly base: Base;
   readonly isChanged: boolean;
-  /** Whether the text was written before this page was opened. */
+  /** Whether the draft was restored from session storage. */
   readonly isFromBefore: boolean;
   writeText(text: string): void;
   change(path: string, value: unknown): void;
   chooseExecutor(executor: string): void;
-  /** Begins anew with another version: that of somebody else, for instance. */
+  /** Restarts the edit from another base version. */
   begin(base: Base, document: Document): void;
-  /** The text is saved, or is not wanted any more. */
+  /** Removes the stored draft after a save or discard. */
   drop(): void;
 }
 
@@ -27,7 +27,7 @@ interface State extends KeptDraft {
   readonly document: Document;
 }
 
-/** Only these say what runs. */
+/** Fields that are swapped when the executor changes. */
 const OF_EXECUTOR = [
   ...['command', 'executor', 'executor_config', 'env'],
   ...['pipefail', 'processes', 'background', 'memory', 'streams'],
@@ -100,7 +100,7 @@ export function useJobDraft(page: string, first: Base): JobDraft {
   };
 }
 
-/** What the executor cannot do without. */
+/** Returns initial values for the executor's required options. */
 function blankOf(executor: string): Document {
   if (executor === 'shell') return { command: '' };
   const needed = Object.entries(kindOf(executor)?.options ?? {}).filter(([, { isNeeded }]) => isNeeded === true);
@@ -108,7 +108,7 @@ function blankOf(executor: string): Document {
   return { executor, executor_config: Object.fromEntries(values) };
 }
 
-/** Whether the job is written with `command` at the top, rather than among the executor's options. */
+/** Whether the job uses the top-level `command` shorthand. */
 export function isShort(document: Document): boolean {
   return valueAt(document, 'command') !== undefined || !document['executor'];
 }

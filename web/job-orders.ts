@@ -1,4 +1,4 @@
-/** Orders for jobs. Each says in words how it ended. */
+/** Actions on jobs, such as run, pause and delete. */
 import { useMutation } from '@tanstack/react-query';
 import type { Job } from '../src/api/rows/job-answers.ts';
 import type { ListedRun } from '../src/api/rows/run-answers.ts';
@@ -8,7 +8,7 @@ import { client } from './data.ts';
 import { useForeign } from './foreign.ts';
 import { count } from './words.ts';
 
-/** Answers with the end of a sentence that begins with the job's name. */
+/** Resolves to a phrase that follows the job's name in the result message. */
 export type JobOrder = (job: string) => Promise<string>;
 
 export interface Outcome {
@@ -24,7 +24,7 @@ export const runJob: JobOrder = async (job) => {
 
 export const resumeJob: JobOrder = async (job) => goesOn((await post(job, 'resume')).body);
 
-/** `label`: of the pause that holds the job back, and others with it. */
+/** Lifts the pause on `label`, which resumes all jobs with that label. */
 export function resumeLabel(label: string): JobOrder {
   const [key = '', value = ''] = label.split(/=(.*)/s, 2);
   return async (job) => {
@@ -39,7 +39,7 @@ export const enableJob: JobOrder = async (job) => {
 };
 
 export const disableJob: JobOrder = async (job) => {
-  // One that was disabled before is to stay so when the order is taken back.
+  // Undo must not enable a job that was already disabled.
   const { disabled } = (await ask<Job>(`/v1/jobs/${part(job)}`)).body;
   if (disabled) return 'was disabled already';
   await post(job, 'disable');
@@ -48,7 +48,7 @@ export const disableJob: JobOrder = async (job) => {
 
 const DISABLED = 'is disabled';
 
-/** Which of the jobs can be as they were, and the order that does it. */
+/** Returns the jobs whose change can be undone, and the action that undoes it. */
 export function undoOf(outcomes: readonly Outcome[]): { readonly jobs: readonly string[]; readonly order: JobOrder } {
   return { jobs: outcomes.filter(({ text }) => text === DISABLED).map(({ job }) => job), order: enableJob };
 }
@@ -65,7 +65,7 @@ export const deleteJob: JobOrder = async (job) => {
   return 'was deleted';
 };
 
-/** Refused if somebody has changed the job since the person saw it. */
+/** Deletes the job only if it has not changed since the user saw it. */
 export function deleteVersion(job: Job): JobOrder {
   const headers = { 'If-Match': `"${job.modified_index}"` };
   return async (name) => {
@@ -81,7 +81,7 @@ export function pauseJob(fields: { readonly reason: string; readonly until: stri
   };
 }
 
-/** Why no nominal time of the job runs; undefined: nothing holds the job back. */
+/** Returns the reason why the job's schedule is suspended, if it is. */
 export function holdOf(job: Job): string | undefined {
   if (job.disabled) return 'it is disabled';
   if (!isPaused(job)) return undefined;
@@ -99,7 +99,7 @@ function post(job: string, rest: string): Promise<Reply<Job>> {
   return ask<Job>(`/v1/jobs/${part(job)}/${rest}`, { method: 'POST' });
 }
 
-/** One after another. A refusal keeps none of the others out; an outcome that is not known ends the row. */
+/** Applies an action to jobs in sequence. Continues after a rejection, but stops if an outcome is unknown. */
 export function useJobOrders() {
   const isForeign = useForeign() !== undefined;
   const mutation = useMutation({
@@ -116,7 +116,7 @@ export function useJobOrders() {
           return { job, text: `${state}: ${textOf(error)}`, isRefused: true };
         }
       };
-      // A parent can be deleted once its children are gone.
+      // Retry rejected deletions: a parent can be deleted once its children are gone.
       for (let left = jobs; left.length > 0; ) {
         for (const job of left) outcomes.set(job, await give(job));
         const refused = left.filter((job) => outcomes.get(job)?.isRefused);
@@ -124,7 +124,7 @@ export function useJobOrders() {
       }
       return [...outcomes.values()];
     },
-    // Not awaited: the page of a deleted job would go before it can lead on.
+    // Not awaited, or the page of a deleted job would unmount before it could navigate away.
     onSettled: () => void client.invalidateQueries(),
   });
   return { ...mutation, isOff: mutation.isPending || isForeign };

@@ -1,4 +1,4 @@
-/** Lists of the jobs that people have put. Lines run by `carillon exec` hang on a job of Carillon's own, which is none of these. */
+/** Loads job lists, hiding the internal job that `carillon exec` commands belong to. */
 import { useMemo } from 'react';
 import type { Job } from '../src/api/rows/job-answers.ts';
 import { query } from './api.ts';
@@ -7,12 +7,12 @@ import { useApi } from './data.ts';
 
 export const EXEC_JOB = '_exec';
 
-/** What people call it. */
+/** Returns the name to display. */
 export function nameOf(job: string): string {
   return job === EXEC_JOB ? 'carillon exec' : job;
 }
 
-/** In place of a next time that a pause skips. */
+/** Shown instead of a next run time that falls within a pause. */
 export const HELD = 'paused';
 
 function isHeld({ paused, next }: Job): boolean {
@@ -26,7 +26,7 @@ export function useJobs(fields: Parameters<typeof query>[0], everyMs?: number) {
     const jobs = all.filter(({ name }) => name !== EXEC_JOB);
     const hasExec = jobs.length < all.length;
     const nexts = new Map(jobs.map((job) => [job.name, isHeld(job) ? HELD : job.next]));
-    /** `total`: of all pages; undefined as long as nothing is known. `lines`: the same with Carillon's own job. */
+    /** `total` counts all pages and is undefined while loading. `lines` also counts the internal job. */
     return { jobs, total: data && data.total - (hasExec ? 1 : 0), lines: data?.total ?? 0, hasExec, nexts };
   }, [data]);
   return { ...found, error, atMs, question: data?.path };

@@ -1,15 +1,15 @@
-/** What a run prints, as it comes. A connection that breaks goes on where it was. */
+/** Streams a run's output, resuming where it left off if the connection drops. */
 import { useEffect, useState } from 'react';
 import type { LogEvent } from '../src/api/rows/run-answers.ts';
 import { open, part, query, Refusal } from './api.ts';
 import { type Printed, PrintedOutput } from './printed.ts';
 import { eventsOf } from './server-events.ts';
 
-/** Drawn together, however fast it comes. */
+/** Output is rendered in batches at this interval. */
 const DRAW_MS = 100;
 const RETRY_MS = 1_000;
 
-/** By execution, of all nodes or of one. Undefined: nothing was heard yet. */
+/** Returns the output by execution ID, optionally for one node only. Undefined until the first event arrives. */
 export function useLogs(run: string, node?: string): ReadonlyMap<string, Printed> | undefined {
   const [shown, setShown] = useState<ReadonlyMap<string, Printed>>();
   useEffect(() => {
@@ -29,7 +29,7 @@ export function useLogs(run: string, node?: string): ReadonlyMap<string, Printed
       if (event.type === 'output') output.add(event.text);
       if (event.type === 'gap') output.miss(event.bytes);
     };
-    // A browser has six connections to a server for all of its tabs, so those that nobody looks at hold none.
+    // Browsers allow six connections per server across all tabs, so hidden tabs disconnect.
     const look = () => {
       stop.abort();
       stop = new AbortController();
@@ -46,7 +46,7 @@ export function useLogs(run: string, node?: string): ReadonlyMap<string, Printed
   return shown;
 }
 
-/** How far it was read. */
+/** The position to resume from. */
 interface Place {
   readonly node: string | undefined;
   from: string;
@@ -65,7 +65,7 @@ async function follow(run: string, place: Place, signal: AbortSignal, tell: (eve
         place.isOver = event.type === 'end';
       }
     } catch (error) {
-      // Too many read at once: the next try may find room.
+      // Client errors are permanent, except for 429 (too many readers).
       if (error instanceof Refusal && error.status < 500 && error.status !== 429) return;
     }
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS));

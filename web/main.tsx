@@ -1,4 +1,4 @@
-/** The web page: what will run, what ran, and why. It reads the public API only. */
+/** Entry point and routes of the web UI, which uses only the public API. */
 import '@fontsource-variable/inter/wght.css';
 import '@fontsource-variable/jetbrains-mono/wght.css';
 import './styles/base.css';

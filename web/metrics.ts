@@ -1,4 +1,4 @@
-/** Some figures of the server that the page comes from, which it has for Prometheus. */
+/** Reads Prometheus metrics from the server that served the UI. */
 import { useQuery } from '@tanstack/react-query';
 import { open } from './api.ts';
 import { LATER_MS } from './data.ts';

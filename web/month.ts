@@ -1,25 +1,25 @@
-/** The days of a month as a calendar has them. */
+/** Evaluates a calendar for each day of a month. */
 
 import { type Calendar, type Hours, hoursOn, readCalendar } from '../src/jobs/calendar.ts';
 import { DAY_SECONDS, dayNumberOf, daysInMonth, weekdayOf } from '../src/jobs/civil-date.ts';
 
 export interface Month {
   readonly year: number;
-  /** From 1. */
+  /** 1 to 12. */
   readonly month: number;
 }
 
 export interface Day {
   readonly day: number;
-  /** From Monday, which is 0. */
+  /** 0 is Monday. */
   readonly weekday: number;
   readonly state: 'open' | 'closed' | 'partly';
-  /** Such as `18:00–24:00, staff party`; '' for a day that is open, or closed without a remark. */
+  /** Closed hours and comments, such as `18:00–24:00, staff party`. Empty if there are none. */
   readonly note: string;
 }
 
 export function daysOf(lines: readonly string[], { year, month }: Month): readonly Day[] {
-  // Hours with an offset are shown as they are written.
+  // Hours with a UTC offset are shown as written, not converted.
   const closed = lines.map((line) => line.replace(/(:\d\d)\s+(?:Z|[+-]\d\d:\d\d)(?=\s|$)/i, '$1'));
   const calendar = readCalendar(closed);
   const remarked = closed.flatMap((text) => {
@@ -42,7 +42,7 @@ export function daysOf(lines: readonly string[], { year, month }: Month): readon
   });
 }
 
-/** In order, and one where they meet. */
+/** Sorts the ranges and merges those that touch or overlap. */
 function joined(hours: readonly Hours[]): readonly Hours[] {
   const all: Hours[] = [];
   for (const [from, to] of hours.toSorted(([one], [other]) => one - other)) {
@@ -61,7 +61,7 @@ function timeOf(second: number): string {
   return [second / 3_600, (second / 60) % 60].map((part) => String(Math.floor(part)).padStart(2, '0')).join(':');
 }
 
-/** Each note once, behind its days, such as `1–4, 7–11`. */
+/** Groups days by note, as ranges such as `1–4, 7–11`. */
 export function notedDays(days: readonly Day[]): readonly (readonly [days: string, note: string])[] {
   const spans = new Map<string, [first: number, last: number][]>();
   for (const { day, note } of days) {
@@ -74,7 +74,7 @@ export function notedDays(days: readonly Day[]): readonly (readonly [days: strin
   return [...spans].map(([note, own]) => [own.map((span) => [...new Set(span)].join('–')).join(', '), note]);
 }
 
-/** `steps`: months forward, or back. */
+/** `steps` is a number of months and may be negative. */
 export function monthAfter({ year, month }: Month, steps: number): Month {
   const months = year * 12 + month - 1 + steps;
   return { year: Math.floor(months / 12), month: (months % 12) + 1 };

@@ -1,4 +1,4 @@
-/** From the fires of a job to what is drawn on its line: marks with a place in time, and one for those that would overlap. */
+/** Turns a job's history and upcoming times into timeline markers. */
 import type { ScoreLine } from '../src/api/rows/job-answers.ts';
 import type { Run } from '../src/api/rows/run-answers.ts';
 import {
@@ -17,11 +17,11 @@ import { duration } from './time.ts';
 
 export interface Note {
   readonly atMs: number;
-  /** Later than `atMs` where it stands for a stretch of times. */
+  /** Later than `atMs` if the marker covers a range of scheduled times. */
   readonly lastMs: number;
   readonly kind: Kind;
   readonly count: number;
-  /** How long the run took, or has taken until now. */
+  /** The run's duration, or the time elapsed if it is still active. */
   readonly tookMs: number;
   readonly run: string | null;
   readonly text: string;
@@ -49,7 +49,7 @@ export function notesOf({ past, unplanned, next }: ScoreLine, nowMs: number): re
   return [...[...told, ...others].sort((left, right) => left.atMs - right.atMs), ...coming];
 }
 
-/** Of a run without a nominal time of its own: where it was made, or was to begin. */
+/** An unscheduled run is placed at its delayed start time, or else at its creation time. */
 function noteOfRun(run: Run, nowMs: number): Note {
   const { id, state, cause, finished_at: end } = run;
   const atMs = Date.parse(run.begins_at ?? run.created_at);
@@ -58,7 +58,7 @@ function noteOfRun(run: Run, nowMs: number): Note {
   return { atMs, lastMs: atMs, kind: kindOfRun(state), count: 1, tookMs, run: id, text };
 }
 
-/** Marks that would lie closer than `leastMs` become one, which shows the worst of them. */
+/** Merges markers less than `leastMs` apart, keeping the worst outcome. */
 export function thin(notes: readonly Note[], leastMs: number): readonly Note[] {
   const kept: Note[] = [];
   for (const note of notes) {

@@ -1,4 +1,4 @@
-/** One line about what was just done, for some seconds, and where to look at it. */
+/** A toast that briefly confirms an action, with an optional link. */
 import { useSyncExternalStore } from 'react';
 
 const SHOWN_MS = 6_000;

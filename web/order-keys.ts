@@ -1,6 +1,6 @@
 /**
- * The keys by which the server recognises an order that comes again. An order keeps its key until the server has answered, and for
- * a second after that: a second press, and a repeat after a lost connection, have no second effect.
+ * Idempotency keys for write requests. An identical request reuses its key until one second after the server has
+ * responded, so that double clicks and retries take effect only once.
  */
 
 /** The server forgets a key after ten minutes. */
@@ -12,14 +12,17 @@ export interface OrderKey {
   readonly key: string;
   readonly order: string;
   readonly madeMs: number;
-  /** Infinity: the server has not answered yet. */
+  /** Infinity until the server has responded. */
   answeredMs: number;
 }
 
-/** The newest order for each job, run or node. A different one ends the repetition: "disable, enable, disable" is three orders. */
+/**
+ * The latest request for each job, run or node. A different request replaces it, so "disable, enable, disable" uses
+ * three keys.
+ */
 const newest = new Map<string, OrderKey>();
 
-/** `order`: all that makes two orders for one address the same. */
+/** `order` is a fingerprint that is equal for identical requests. */
 export function keyOf(path: string, order: string): OrderKey {
   const nowMs = performance.now();
   const subject = subjectOf(path);
@@ -41,12 +44,12 @@ export function noteAnswer(key: OrderKey): void {
   key.answeredMs = performance.now();
 }
 
-/** `jobs/report` for all orders for that job; '' for orders that name nothing, such as to pause all jobs. */
+/** Returns the resource, such as `jobs/report`, or '' for global requests such as pausing all jobs. */
 function subjectOf(path: string): string {
   return /^\/v1\/([^/?]+\/[^/?]+)/.exec(path)?.[1] ?? '';
 }
 
-/** `crypto.randomUUID` is there for pages by https only. */
+/** `crypto.randomUUID` is available only in secure contexts. */
 function makeKey(): string {
   const bytes = crypto.getRandomValues(new Uint8Array(16));
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');

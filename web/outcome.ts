@@ -1,4 +1,4 @@
-/** What became of a nominal time, in one of few kinds that have a shape, a colour and a word each. */
+/** Maps schedule outcomes and run states to the statuses that the UI shows, each with a shape, a colour and a label. */
 import type { ListedRun, Run } from '../src/api/rows/run-answers.ts';
 import { reasonWords } from '../src/jobs/outcome-words.ts';
 import type { PastFire, RunState } from './api-types.ts';
@@ -17,14 +17,14 @@ export const WORDS: Readonly<Record<Kind, string>> = {
   next: 'to come',
 };
 
-/** Of several marks in one place the one that people should see. */
+/** In ascending severity. Of overlapping markers, the most severe is shown. */
 export const WEIGHT: readonly Kind[] = ['next', 'skip', 'ok', 'late', 'run', 'missed', 'bad'];
 
-/** A change of the leader takes less. */
+/** Longer than a leader failover takes. */
 const LATE_MS = 5_000;
 
 export function kindOfFire({ outcome, state, lateness_ms: latenessMs, made_up: isMadeUp }: PastFire): Kind {
-  // A backfill has run it after all.
+  // The time was backfilled.
   if (isMadeUp === true) return 'late';
   if (outcome === 'missed') return 'missed';
   if (outcome === 'skipped') return 'skip';
@@ -75,7 +75,7 @@ export function wordOfRun(state: RunState): string {
   }
 }
 
-/** What has made a run, behind how it ended. */
+/** Labels for what triggered a run. */
 export const CAUSES: Readonly<Record<Run['cause'], string>> = {
   schedule: '',
   hand: 'by hand',
@@ -84,12 +84,12 @@ export const CAUSES: Readonly<Record<Run['cause'], string>> = {
   event: 'by an event',
 };
 
-/** What a run waits for that has not begun. */
+/** Returns what a queued run is waiting for, as a phrase that can follow "waiting". */
 export function waitOf({ why = '' }: Pick<ListedRun, 'why'>, zone: string): string {
   return withClockTimes(why.replace(/^waits /, ''), zone);
 }
 
-/** When it was due, or when it begins if it is delayed. */
+/** Returns the scheduled time, the delayed start time or the creation time, in that order of preference. */
 export function timeOfRun(run: Pick<ListedRun, 'scheduled_at' | 'begins_at' | 'created_at'>): string {
   return run.scheduled_at ?? run.begins_at ?? run.created_at;
 }
@@ -100,7 +100,7 @@ export function reasonOf({ reason, why, lateness_ms: latenessMs, count, outcome 
   return outcome === 'ran' && (latenessMs ?? 0) >= LATE_MS ? `started ${duration(latenessMs ?? 0)} late` : '';
 }
 
-/** A nominal time, or the first of a stretch. */
+/** Returns the scheduled time, or the start of a range. */
 export function startOfFire(fire: PastFire): number {
   return Date.parse(fire.scheduled_at ?? fire.first ?? '');
 }

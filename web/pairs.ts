@@ -1,6 +1,6 @@
 /**
- * Objects of texts as people type them: `role=web, zone=a`, or a pair on each line. A colon does for the equals sign. A text that
- * holds what separates pairs stands in quotes, as JSON writes it.
+ * Parses and formats key-value pairs, such as `role=web, zone=a` or one pair per line. A colon may replace the equals
+ * sign. Text that contains a separator is quoted as in JSON.
  */
 
 export type PairsRead =
@@ -17,7 +17,7 @@ export const BY_COMMA: PairsStyle = {
   ends: ',;\\n',
   allowed: 'name=value, with a comma before the next one; a value with a comma in quotes',
 };
-/** Values may hold commas. */
+/** One pair per line, so values may contain commas. */
 export const BY_LINE: PairsStyle = { ends: '\\n', allowed: 'NAME=value, each on a line of its own' };
 
 export function readPairs(text: string, style: PairsStyle): PairsRead {
@@ -57,11 +57,11 @@ function needsQuotes(text: string, style: PairsStyle): boolean {
   return new RegExp(`^["'\\s]|\\s$|[\r${style.ends}]`).test(text) || (style === BY_COMMA && TWO_PAIRS.test(text));
 }
 
-/** `role=web zone=a`, without the comma. */
+/** Detects a missing comma, as in `role=web zone=a`. */
 const TWO_PAIRS = /\s[^\s=]+=/;
 const QUOTED = `"(?:[^"\\\\]|\\\\.)*"|'[^'\\n]*'`;
 
-/** The first that fits counts: `url: http://host/?a=b`, `role=web`, `role:web`. */
+/** Separators in order of precedence: `url: http://host/?a=b`, `role=web`, `role:web`. */
 const SIGNS = [
   { sign: ':(?=[^\\S\\n])', notInName: ':=' },
   { sign: '=', notInName: '=' },
@@ -83,7 +83,7 @@ function skip(blank: RegExp, text: string, at: number): number {
   return at + (matchAt(blank, text, at)?.[0].length ?? 0);
 }
 
-/** As JSON, or, if it is none and in single quotes, as a shell reads a text. */
+/** Parses double-quoted text as JSON if possible. Otherwise follows shell quoting rules. */
 function unquote(text: string | undefined): string | undefined {
   if (text === undefined) return undefined;
   if (text.startsWith("'")) return text.slice(1, -1);

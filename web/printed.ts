@@ -1,32 +1,32 @@
-/** The output of one attempt as lines, which grow as it comes. */
+/** Buffers the streamed output of one attempt as lines. */
 import { type Look, PLAIN, piecesOf, plainText } from './terminal.ts';
 
 export interface PrintedLine {
   readonly number: number;
-  /** As it came. */
+  /** Includes escape sequences. */
   readonly raw: string;
-  /** Without what is for terminals: to read, and to search. */
+  /** Without escape sequences, for searching. */
   readonly text: string;
-  /** Left over from the lines before. */
+  /** The style carried over from the previous line. */
   readonly look: Look;
-  /** It stands for so many bytes that the server does not have. */
+  /** Set if the line is a placeholder for output that the server did not keep. */
   readonly missingBytes?: number;
 }
 
 export interface Printed {
   readonly lines: readonly PrintedLine[];
-  /** Characters of the first lines that the page has let go. */
+  /** The number of characters dropped from the start to limit memory use. */
   readonly droppedCharacters: number;
 }
 
-/** Of one attempt. */
+/** Per attempt. */
 const CHARACTERS_MAX = 32_000_000;
-/** What is longer goes on as another line. */
+/** An unterminated line is broken once it exceeds this length. */
 const LINE_MAX = 1_000_000;
 
 export class PrintedOutput {
   #lines: PrintedLine[] = [];
-  /** The last line, which may go on. */
+  /** The unterminated last line. */
   #rest = '';
   #look = PLAIN;
   #count = 0;
@@ -46,7 +46,7 @@ export class PrintedOutput {
     this.#lines.push({ number: 0, raw: '', text: '', look: PLAIN, missingBytes: bytes });
   }
 
-  /** As it is now; what comes later does not change it. */
+  /** Returns a snapshot that later output does not change. */
   get now(): Printed {
     const lines = [...this.#lines];
     if (this.#rest !== '') lines.push(this.#lineOf(this.#rest));
@@ -69,7 +69,7 @@ export class PrintedOutput {
     return { number: this.#count + 1, raw, text: plainText(raw), look: this.#look };
   }
 
-  /** A tenth at once, so that it is seldom. */
+  /** Drops a tenth of the limit at a time, so that trimming is rare. */
   #trim(): void {
     if (this.#characters <= CHARACTERS_MAX) return;
     let [at, gone] = [0, 0];
@@ -80,7 +80,7 @@ export class PrintedOutput {
   }
 }
 
-/** Of a line that was written over, as by a progress bar, what stood there last. A return at the end may be half of a line's end. */
+/** Keeps only the text after the last carriage return, as for a progress bar. A trailing CR may be half of a CRLF. */
 function withoutOverwritten(line: string): string {
   return line.slice(line.lastIndexOf('\r', line.length - 2) + 1);
 }

@@ -1,13 +1,15 @@
-/** Which of the questions that a page has asked a change is about. Those are asked again, each at most once a second. */
+/** Refetches the queries that a change event affects, each at most once a second. */
 import type { Query, QueryClient } from '@tanstack/react-query';
 import type { ChangeEvent } from '../src/api/rows/cluster-answers.ts';
 
 const LEAST_MS = 1_000;
-/** An answer that took long is not asked for again before so many times as long. */
+/** A slow query waits this multiple of its response time before it is refetched. */
 const RESTS = 10;
-/** What is asked again soon, and how new the answer has to be. */
+/** Queries awaiting a refetch, with the log index that their response must reach. */
 const wanted = new Map<Query, number>();
-/** How new the last answers are; one that said nothing new has left the older one in its place. */
+/**
+ * The index of each query's last response. The cached data may be older, because identical responses do not replace it.
+ */
 const indexes = new WeakMap<Query, number>();
 
 export function noteIndex(client: QueryClient, path: string, index: number): void {
@@ -15,15 +17,15 @@ export function noteIndex(client: QueryClient, path: string, index: number): voi
   if (query !== undefined) indexes.set(query, index);
 }
 
-/** `index`: answers of that index or a later one show the change. */
+/** Responses at `index` or later include the change. */
 export function reloadChanged(client: QueryClient, change: ChangeEvent, index: number): void {
   for (const query of client.getQueryCache().findAll({ type: 'active' })) {
     const path = String(query.queryKey[0]);
-    // What is not asked again and again otherwise, is not to change under the hands of people either.
+    // Queries that do not poll must not change while the user works with them.
     const isLive = query.observers.some(({ options }) => typeof options.refetchInterval === 'function');
     if (!isLive || !isAbout(path, change)) continue;
     const isWaiting = wanted.has(query);
-    // No index says who leads.
+    // The log index does not reflect leadership, so always refetch the members.
     wanted.set(query, path === '/v1/members' ? Number.POSITIVE_INFINITY : Math.max(index, wanted.get(query) ?? 0));
     if (!isWaiting) void reloadSoon(client, query);
   }
@@ -31,7 +33,7 @@ export function reloadChanged(client: QueryClient, change: ChangeEvent, index: n
 
 async function reloadSoon(client: QueryClient, query: Query): Promise<void> {
   const isOld = () => (indexes.get(query) ?? 0) < (wanted.get(query) ?? 0);
-  // The answer that is under way may show the change already.
+  // A request in flight may already include the change.
   await query.promise?.catch(() => undefined);
   const { data, dataUpdatedAt, errorUpdatedAt } = query.state;
   const { tookMs = 0 } = (data ?? {}) as { readonly tookMs?: number };
@@ -45,7 +47,7 @@ async function reloadSoon(client: QueryClient, query: Query): Promise<void> {
 function isAbout(path: string, { jobs, nodes, cluster }: ChangeEvent): boolean {
   const { pathname, searchParams } = new URL(path, 'http://server');
   if (/^\/v1\/(cluster|settings|whoami)$/.test(pathname)) return nodes || cluster;
-  // A pause or a limit shows in whatever is said of jobs.
+  // Pauses and limits can affect any response about jobs.
   if (cluster || jobs === 'all') return true;
   if (pathname === '/v1/members') return nodes || jobs.length > 0;
   const ofOne = /^\/v1\/jobs\/([^/]+)/.exec(pathname)?.[1];

@@ -1,14 +1,14 @@
-/** What whoever is signed in may do. Servers check each call by themselves; the page only offers no more than they allow. */
+/** The signed-in user's permissions. The UI uses them only to hide actions; the server enforces them. */
 import type { Whoami } from '../src/api/rows/access-answers.ts';
 import { isAtLeast } from '../src/jobs/role.ts';
 import { ACTS, type Act } from './acts.ts';
 import { SMALLEST, useApi } from './data.ts';
 
 export interface Rights {
-  /** Undefined until the server has said it. */
+  /** Undefined while loading. */
   readonly caller: Whoami | undefined;
   readonly may: (act: Act) => boolean;
-  /** The token is for some jobs, which are all that the page gets to see. */
+  /** Whether the token is scoped to a subset of jobs. */
   readonly isLimited: boolean;
 }
 

@@ -1,2 +1,2 @@
-/** The address of the API: a proxy may show all of it below a path of its own. */
+/** The API's base URL, which may include a proxy's path prefix. */
 export const ROOT = new URL('../', document.baseURI);

@@ -1,4 +1,4 @@
-/** What happened to a run from due to done, as bars on one axis of time. */
+/** Splits a run into the steps of its timeline, from due to finished. */
 import type { Execution, WholeRun } from '../src/api/rows/run-answers.ts';
 import { endingWords } from '../src/jobs/outcome-words.ts';
 import { type Kind, waitOf } from './outcome.ts';
@@ -12,18 +12,18 @@ export interface Step {
   readonly took: string;
   readonly how?: string;
   readonly execution?: string;
-  /** The attempt that this was the wait for. */
+  /** For a wait, the ID of the execution that followed it. */
   readonly before?: string;
 }
 
-/** What an open run waits for of which no attempt runs. */
+/** The current wait of an active run that has no running attempt. */
 function lastStepOf(run: WholeRun, executions: readonly Execution[], zone: string) {
   if (executions.length === 0) return { name: 'waits', took: waitOf(run, zone) };
   const { next_try_at: next } = run;
   return { name: 'waits to try again', took: next ? `until ${clock(next, zone, 'second')}` : '' };
 }
 
-/** `executions`: the first of a run that has very many. */
+/** `executions` may be only the first of the run's executions. */
 export function stepsOf(run: WholeRun, executions: readonly Execution[], nowMs: number, zone: string): readonly Step[] {
   const dueMs = Date.parse(run.scheduled_at ?? run.created_at);
   const createdMs = Math.max(dueMs, Date.parse(run.created_at));

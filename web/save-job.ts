@@ -1,4 +1,4 @@
-/** Saves a job unless somebody else has changed it since it was read. */
+/** Saves a job with optimistic concurrency control. */
 import { useMutation } from '@tanstack/react-query';
 import type { Job } from '../src/api/rows/job-answers.ts';
 import { ask, open, part, Refusal } from './api.ts';
@@ -12,7 +12,7 @@ interface Saving {
   readonly base: Base;
 }
 
-/** Answers with the job, or with the version that is stored by now: an index of null if the job was deleted. */
+/** Resolves to the saved job or, on a conflict, to the stored version, whose index is null if the job was deleted. */
 export function useSaveJob() {
   return useMutation({
     mutationFn: async ({ document, base }: Saving) => {
@@ -31,7 +31,7 @@ export function useSaveJob() {
   });
 }
 
-/** With another name than that of its base the job is a new one. */
+/** Changing the name creates a new job. */
 export function isNewJob(document: Document, { document: before, index }: Base): boolean {
   return index === null || document['name'] !== before['name'];
 }
@@ -40,7 +40,7 @@ function conditionOf(document: Document, base: Base): Readonly<Record<string, st
   return isNewJob(document, base) ? { 'If-None-Match': '*' } : { 'If-Match': `"${base.index}"` };
 }
 
-/** Numbers stay as they were written. */
+/** Preserves the exact text of numbers. */
 export async function readJob(name: string, signal?: AbortSignal): Promise<Base> {
   try {
     const response = await open(`/v1/jobs/${part(name)}`, signal === undefined ? {} : { signal });

@@ -1,6 +1,6 @@
 /**
- * The second click of a double click counts only if nothing has changed under it. Otherwise a double click on "Run now" would
- * press "Stop" on the page that the first click has opened.
+ * Ignores the second click of a double click if its target has changed. Otherwise a double click on "Run now" would
+ * press "Stop" on the page that the first click opened.
  */
 let first: { readonly target: Element; readonly text: string } | undefined;
 
@@ -10,7 +10,7 @@ export function ignoreSecondClicks(): void {
 
 function filterClick(event: MouseEvent): void {
   const target = event.target instanceof Element ? event.target.closest('button, a') : null;
-  // Keys give clicks without a count.
+  // `detail` is 0 for keyboard activation and 1 for a first click.
   if (event.detail < 2) {
     first = target === null ? undefined : { target, text: target.textContent };
     return;

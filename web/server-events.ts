@@ -1,14 +1,14 @@
-/** Server-sent events by `fetch`; `EventSource` would send no token. */
+/** Reads server-sent events from a `fetch` body, because `EventSource` cannot send a token. */
 
 export interface ServerEvent<Event> {
   readonly id: string;
   readonly event: Event;
 }
 
-/** A server says at least every 10 s that it is still there. */
+/** The server sends a keep-alive at least every 10 s. */
 const SILENCE_MS = 20_000;
 
-/** Ends when the connection does, or the server has been silent for too long. */
+/** Ends when the connection closes or has been silent for too long. */
 export async function* eventsOf<Event>(body: Response['body']): AsyncGenerator<ServerEvent<Event>> {
   if (body === null) return;
   const reader = body.pipeThrough(new TextDecoderStream() as ReadableWritablePair<string, Uint8Array>).getReader();
@@ -21,7 +21,7 @@ export async function* eventsOf<Event>(body: Response['body']): AsyncGenerator<S
       const blocks = (rest + value).split('\n\n');
       rest = blocks.pop() ?? '';
       for (const block of blocks) {
-        // Regular expressions end a line at U+2028 too, which may stand in the data.
+        // Not a regular expression, which would also end a line at a U+2028 in the data.
         const lines = block.split('\n');
         const fieldOf = (name: string) => lines.find((line) => line.startsWith(`${name}: `))?.slice(name.length + 2);
         const data = fieldOf('data');

@@ -1,26 +1,26 @@
 /**
- * The token of whoever is signed in. The browser keeps it for all tabs and sends it nowhere by itself, as it would a cookie: only
- * this page puts it into its calls.
+ * Stores the user's token in local storage, which all tabs share. Unlike a cookie, the browser never sends it
+ * automatically.
  */
 import { ROOT } from './root.ts';
 
-/** Two clusters may have their pages below two paths of one proxy. */
+/** Includes the path, because one proxy may serve several clusters. */
 const KEY = `carillon-token ${ROOT.pathname}`;
 
-/** Says `changed` when somebody signs in or out, in whichever tab. */
+/** Emits `changed` when the user signs in or out in any tab. */
 export const signIn = new EventTarget();
 
 addEventListener('storage', ({ key }) => {
-  // Null: all was cleared.
+  // A null key means that storage was cleared.
   if (key === KEY || key === null) tellChange();
 });
 
-/** Null: nobody is signed in. */
+/** Returns null if the user is signed out. */
 export function tokenHere(): string | null {
   return localStorage.getItem(KEY);
 }
 
-/** Null signs out. */
+/** Pass null to sign out. */
 export function keepToken(token: string | null): void {
   if (token === null) localStorage.removeItem(KEY);
   else localStorage.setItem(KEY, token);

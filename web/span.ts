@@ -1,4 +1,4 @@
-/** How far a score reaches before and after now. */
+/** The time ranges that a timeline can show on either side of now. */
 import { useAddress } from './address.ts';
 
 const MINUTE_MS = 60_000;
@@ -14,7 +14,7 @@ export const SPANS = [
 export type Span = (typeof SPANS)[number];
 export type SpanName = Span['name'];
 
-/** Marks that half a line has room for. */
+/** The number of markers that fit on half a row. */
 const MARKS = 30;
 
 export function useSpan(fallback: SpanName): readonly [Span, (name: SpanName) => void] {
@@ -23,7 +23,7 @@ export function useSpan(fallback: SpanName): readonly [Span, (name: SpanName) =>
   return [SPANS.find(({ name }) => name === wanted) ?? SPANS[1], (name) => write('span', name)];
 }
 
-/** The one in which a job that is due this often has a good number of marks. */
+/** Returns the shortest range that shows several runs of a job with this interval. */
 export function spanFor(intervalMs: number): SpanName {
   return (SPANS.find(({ ms }) => ms / intervalMs >= MARKS / 4) ?? SPANS[4]).name;
 }
@@ -34,7 +34,10 @@ export interface Range {
   readonly step: string;
 }
 
-/** What to ask for: a little more than is shown, so that the same question is good for a while. */
+/**
+ * Returns the range to request, rounded and slightly wider than the visible one so that the query key is stable for a
+ * while.
+ */
 export function askedRange({ ms }: Span, hasPast: boolean, nowMs: number, steps = MARKS): Range {
   const slackMs = ms / MARKS;
   const atMs = Math.floor(nowMs / slackMs) * slackMs;

@@ -1,13 +1,13 @@
-/** Lists that change by themselves hold still while somebody points at them, so that no row goes away under the pointer. */
+/** Freezes a live list while the mouse is over it, so that rows do not move under the pointer. */
 import { useRef, useState } from 'react';
 
-/** `question`: the answer to another one is shown at once. */
+/** A change of `question`, the query key, updates the value even while it is frozen. */
 export function useStill<Value>(value: Value, question?: string | null | undefined) {
   const [isPointed, setIsPointed] = useState(false);
   const held = useRef({ value, question });
   if (!isPointed || held.current.question !== question) held.current = { value, question };
   const hold = {
-    // A finger that has left the glass points at nothing.
+    // Touch input has no hover.
     onPointerEnter: (event: { readonly pointerType: string }) => setIsPointed(event.pointerType === 'mouse'),
     onPointerLeave: () => setIsPointed(false),
   };

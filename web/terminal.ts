@@ -1,13 +1,13 @@
-/** What programs write for a terminal: colours are drawn, movements of the cursor are left out. */
+/** Parses ANSI escape sequences. Colours and text styles are kept; other sequences are dropped. */
 
 const [ESCAPE, BELL] = [String.fromCharCode(27), String.fromCharCode(7)];
 const COLOUR_OR_MOVE = '\\[([0-9;:?<>=]*)[ -/]*([@-~])';
 const TITLE_OR_LINK = `\\][^${BELL}${ESCAPE}]*(?:${BELL}|${ESCAPE}\\\\)?`;
 const SEQUENCE = new RegExp(`${ESCAPE}(?:${COLOUR_OR_MOVE}|${TITLE_OR_LINK}|[()*+][0-9A-Za-z]|[0-Z\\\\^-z])`, 'g');
-/** Other control characters than the tab draw nothing. */
+/** Control characters other than tab. */
 const SILENT = /[^\P{Cc}\t]/gu;
 
-/** Names of classes, such as `bold` and `fg1`, and colours of their own. */
+/** CSS class names, such as `bold` and `fg1`, and explicit colours. */
 export interface Look {
   readonly marks: ReadonlySet<string>;
   readonly color?: string | undefined;
@@ -25,7 +25,7 @@ export function plainText(line: string): string {
   return line.replace(SEQUENCE, '').replace(SILENT, '');
 }
 
-/** The line in pieces of one look each, and the look with which the next line begins. */
+/** Splits a line into styled segments, and returns the style that carries over to the next line. */
 export function piecesOf(line: string, start: Look): { readonly pieces: readonly Piece[]; readonly end: Look } {
   const pieces: Piece[] = [];
   let [look, from] = [start, 0];
@@ -86,7 +86,7 @@ function rgb([red = 0, green = 0, blue = 0]: readonly number[]): string {
   return `rgb(${red} ${green} ${blue})`;
 }
 
-/** Of the 256: the 16 of the terminal, a cube of 6 × 6 × 6, and 24 greys. */
+/** The 256-colour palette: 16 terminal colours, a 6 × 6 × 6 cube and 24 greys. */
 function paletteColor(number: number): string {
   if (number < 16) return `var(--term${number})`;
   if (number >= 232) return rgb(Array(3).fill(8 + 10 * (number - 232)));

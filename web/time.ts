@@ -1,7 +1,7 @@
-/** Times and durations as people say them, in the zone that they have chosen. */
+/** Formats times and durations in the selected time zone. */
 import { createContext, useContext, useEffect, useState } from 'react';
 
-/** `job`: each job's own zone, where a page is about one job; else the browser's. */
+/** `job` means the job's zone where a single job is shown, and the browser's zone elsewhere. */
 export type ZoneChoice = 'job' | 'mine' | 'utc';
 
 export const ZoneContext = createContext<ZoneChoice>('mine');
@@ -13,7 +13,7 @@ export function useZone(ofJob?: string): string {
   return choice === 'job' && ofJob !== undefined && ofJob !== '' ? ofJob : MINE;
 }
 
-/** The time now, again and again. */
+/** Returns the current time and re-renders at the given interval. */
 export function useNow(everyMs = 1_000): number {
   const [nowMs, setNowMs] = useState(Date.now);
   useEffect(() => {
@@ -23,7 +23,7 @@ export function useNow(everyMs = 1_000): number {
   return nowMs;
 }
 
-/** A value that has not changed for a moment, for questions that need not be asked at each letter. */
+/** Debounces a value. */
 export function useSettled<Value>(value: Value, afterMs = 250): Value {
   const [settled, setSettled] = useState(value);
   useEffect(() => {
@@ -50,12 +50,12 @@ const SECOND = { ...MINUTE, second: '2-digit' } as const;
 
 export type Precision = 'minute' | 'second' | 'ms';
 
-/** Times that stand below or beside each other all have seconds, or none has. */
+/** Returns one precision for a list of times, so that either all or none show seconds. */
 export function precisionOf(times: readonly (string | number)[]): Precision {
   return times.every((at) => (typeof at === 'number' ? at : Date.parse(at)) % 60_000 === 0) ? 'minute' : 'second';
 }
 
-/** `13:58`, with seconds where it has some; with the day where that is not today's. */
+/** Formats as `13:58`, adding seconds if they are not zero and the date if it is not today. */
 export function clock(at: string | number, zone: string, precision: Precision = 'minute'): string {
   const atMs = typeof at === 'number' ? at : Date.parse(at);
   const isWhole = precision === 'minute' && atMs % 60_000 === 0;
@@ -65,7 +65,7 @@ export function clock(at: string | number, zone: string, precision: Precision = 
   return day === dayOf(Date.now(), zone) ? text : `${day}, ${text}`;
 }
 
-/** Whether the zone's clock shows the same as that of the reader. */
+/** Whether the zone has the same UTC offset as the browser. */
 export function isMine(zone: string, atMs = Date.now()): boolean {
   return isSameClock(atMs, zone, MINE);
 }
@@ -75,13 +75,13 @@ export function isSameClock(at: string | number, one: string, other: string): bo
   return one === other || offsetOf(atMs, one) === offsetOf(atMs, other);
 }
 
-/** For sentences: with the zone where its clock shows another time than that of the reader. */
+/** Like `clock`, but appends the zone if its offset differs from the browser's. */
 export function clockAndZone(at: string | number, zone: string, precision?: Precision): string {
   const atMs = typeof at === 'number' ? at : Date.parse(at);
   return `${clock(atMs, zone, precision)}${isMine(zone, atMs) ? '' : ` ${zone}`}`;
 }
 
-/** Above a column of times: `Due`, or `Due, UTC` where the reader has another clock. */
+/** Returns a column heading such as `Due`, or `Due, UTC` if the zone's offset differs from the browser's. */
 export function headOfTimes(name: string, zone: string): string {
   return isMine(zone) ? name : `${name}, ${zone}`;
 }
@@ -90,32 +90,32 @@ export function timeOf(atMs: number, zone: string): string {
   return format(zone, MINUTE).format(atMs);
 }
 
-/** How far the zone's clock is ahead of UTC then. */
+/** Returns the zone's UTC offset in ms at the given time. */
 export function offsetOf(atMs: number, zone: string): number {
   const wall = format(zone, { dateStyle: 'short', timeStyle: 'medium' }, 'sv-SE').format(atMs);
   return Date.parse(`${wall.replace(' ', 'T')}Z`) - Math.floor(atMs / 1_000) * 1_000;
 }
 
-/** What an input for a day and a time holds, as the zone's clock has it. */
+/** Formats a value for a `datetime-local` input. */
 export function localOf(atMs: number, zone: string): string {
   return new Date(atMs + offsetOf(atMs, zone)).toISOString().slice(0, 16);
 }
 
-/** The last moment that such an input can hold. */
+/** The latest time that a `datetime-local` input accepts in every zone. */
 const LAST_MS = Date.UTC(9_999, 11, 30);
 
-/** Whether an address names a moment, in ms since 1970. */
+/** Whether a URL parameter is a valid timestamp in epoch ms. */
 export function isInstant(text: string): boolean {
   return Number(text) > 0 && Number(text) < LAST_MS;
 }
 
-/** Of such an input; not a number as long as it is half written. */
+/** Parses the value of a `datetime-local` input. Returns NaN if it is incomplete. */
 export function instantOf(local: string, zone: string): number {
   const wallMs = Date.parse(`${local}Z`);
   return Number.isNaN(wallMs) ? wallMs : wallMs - offsetOf(wallMs - offsetOf(wallMs, zone), zone);
 }
 
-/** `Tue 28 Mar`; with the year where it could be that of another one. */
+/** Formats as `Tue 28 Mar`, adding the year for distant dates. */
 export function dayOf(atMs: number, zone: string): string {
   const day = format(zone, { weekday: 'short', day: 'numeric', month: 'short' }).format(atMs);
   return Math.abs(atMs - Date.now()) < FAR_MS ? day : `${day} ${format(zone, { year: 'numeric' }).format(atMs)}`;
@@ -130,7 +130,7 @@ const UNITS = [
   ['s', 1_000],
 ] as const;
 
-/** `21 s`, `4.3 s`, `2 h 5 min`: two units at most. */
+/** Formats with at most two units: `21 s`, `4.3 s`, `2 h 5 min`. */
 export function duration(ms: number): string {
   if (ms < 1_000) return `${Math.max(0, Math.round(ms))} ms`;
   if (ms < 10_000) return `${(Math.floor(ms / 100) / 10).toString()} s`;
@@ -142,7 +142,7 @@ export function duration(ms: number): string {
   return rest === 0 || next === undefined || (next[0] === 's' && ms >= 600_000) ? first : `${first} ${rest} ${next[0]}`;
 }
 
-/** `in 4 min`, `12 s ago`. */
+/** Formats as `in 4 min` or `12 s ago`. */
 export function fromNow(at: string, nowMs: number): string {
   const ms = Date.parse(at) - nowMs;
   if (Math.abs(ms) < 1_000) return 'now';
@@ -150,10 +150,10 @@ export function fromNow(at: string, nowMs: number): string {
   return ms > 0 ? `in ${duration(rounded)}` : `${duration(rounded)} ago`;
 }
 
-/** How long a time may have been past, when the server was asked, before people wonder what it waits for. */
+/** How overdue a time must have been at the last fetch before the UI shows a reason. */
 const DUE_NOW_MS = 3_000;
 
-/** `in 4 min`. What is due has not begun yet: it waits for a free slot, or for a server that starts it. */
+/** Formats as `in 4 min`. For an overdue time, says whether it is waiting for a slot or for a leader. */
 export function untilNext(at: string, nowMs: number, seen: { readonly atMs: number; readonly isLed: boolean }): string {
   const atMs = Date.parse(at);
   if (atMs - nowMs >= 1_000) return fromNow(at, nowMs);

@@ -1,10 +1,10 @@
-/** When a pause ends, as people say it, by the clocks of a zone. */
+/** Parses the end of a pause, such as `2h` or `Monday 06:00`, in a time zone. */
 import { parseDuration } from '../src/jobs/duration.ts';
 import { readDuration, timeIn, writeInstant } from './formats.ts';
 import { instantOf, localOf } from './time.ts';
 
 export interface Until {
-  /** As the API takes it; '': until somebody resumes. */
+  /** The API value. Empty means until resumed. */
   readonly text: string;
   readonly atMs: number | null;
 }
@@ -15,11 +15,11 @@ const DAY_MS = 86_400_000;
 const DAYS = ['sun', 'mon', 'tue', 'wed', 'thu', 'fri', 'sat'];
 const TIME = /^(?:(today|tomorrow|(?:sun|mon|tue|wed|thu|fri|sat)[a-z]*),?\s+)?(\d{1,2})(?:[:.](\d\d))?\s*(am|pm)?$/;
 
-/** Undefined for a text that cannot be read, and for a time that is past. */
+/** Returns undefined for invalid text or a time in the past. */
 export function readUntil(text: string, zone: string, nowMs: number): Until | undefined {
   const words = text.trim().toLowerCase();
   if (words === '') return { text: '', atMs: null };
-  // The server adds a duration to its own clock.
+  // Send durations as such, so that the server applies them to its own clock.
   const duration = readDuration(words);
   const durationMs = parseDuration(duration) ?? 0;
   if (durationMs > 0) return { text: duration, atMs: nowMs + durationMs };
@@ -27,7 +27,7 @@ export function readUntil(text: string, zone: string, nowMs: number): Until | un
   return atMs > nowMs ? { text: writeInstant(atMs), atMs } : undefined;
 }
 
-/** Browsers read nearly anything as a time, `1/2/2030` for instance, and by their own clock. */
+/** Accepts only RFC 3339, because `Date.parse` also reads ambiguous text such as `1/2/2030`, in the browser's zone. */
 function instantIn(text: string): number {
   return /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/i.test(text) ? Date.parse(text) : Number.NaN;
 }

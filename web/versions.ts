@@ -1,13 +1,13 @@
-/** Two versions of a job, field by field, and the version that they both began with. */
+/** Three-way comparison and merge of job versions, field by field. */
 import { DOCUMENT_FIELDS } from '../src/jobs/job-fields.ts';
 import { type Document, definitionOf, isDocument, isSame, valueAt, withValue } from './draft.ts';
 
 export interface Difference {
-  /** Fields that can only change together. */
+  /** Fields that must change together. */
   readonly paths: readonly string[];
   readonly mine: unknown;
   readonly theirs: unknown;
-  /** Only one side has changed the field since, or the two have changed it differently. */
+  /** Which side changed the field relative to the base version. */
   readonly changedBy: 'me' | 'them' | 'both';
 }
 
@@ -17,7 +17,7 @@ interface Versions {
   readonly theirs: Document;
 }
 
-/** The executor and its options, which mean nothing to another executor. */
+/** Options are specific to their executor, so these fields are merged together if the executors differ. */
 const DOING = ['command', 'executor', 'executor_config'];
 
 export function differencesOf(versions: Versions): readonly Difference[] {
@@ -37,7 +37,7 @@ export function differencesOf(versions: Versions): readonly Difference[] {
   });
 }
 
-/** Their version with the fields of mine that are wanted. */
+/** Applies the selected local changes to the stored version. */
 export function mergeOf({ mine, theirs }: Versions, wanted: readonly Difference[]): Document {
   const own = normalised(mine);
   return wanted
@@ -45,7 +45,7 @@ export function mergeOf({ mine, theirs }: Versions, wanted: readonly Difference[
     .reduce((document, path) => withValue(document, path, valueAt(own, path)), normalised(theirs));
 }
 
-/** Values as the server writes them, so that `90s` and `1m30s` are no difference. */
+/** Normalises values as the server does, so that `90s` equals `1m30s`. */
 function normalised(document: Document): Document {
   const names = new Map(Object.keys(document).map((name) => [name.toLowerCase(), name]));
   const entries = DOCUMENT_FIELDS.map(({ json, kind }) => {
@@ -57,7 +57,7 @@ function normalised(document: Document): Document {
   return definitionOf(Object.fromEntries(entries));
 }
 
-/** An object has a path for each key. */
+/** Objects are compared key by key. */
 function pathsOf(field: string, documents: readonly Document[]): readonly (readonly string[])[] {
   const objects = documents.map((document) => document[field]).filter((value) => value !== undefined);
   if (objects.length === 0 || !objects.every(isDocument)) return [[field]];

@@ -1,4 +1,4 @@
-/** Runs that wait for a place, and the jobs whose oldest one has waited for long. */
+/** Loads queued runs and finds the jobs whose runs have been queued for a long time. */
 import { useMemo } from 'react';
 import type { ListedRun } from '../src/api/rows/run-answers.ts';
 import { WAIT_WORDS } from '../src/jobs/outcome-words.ts';
@@ -12,19 +12,19 @@ const RUNS_MAX = 500;
 const LOOK_MS = 10_000;
 const HELD = [WAIT_WORDS.paused, WAIT_WORDS.disabled];
 
-/** The newest first. */
+/** Newest first. */
 export function usePending(): Page<ListedRun> | undefined {
   return useApi<Page<ListedRun>>(`/v1/runs${query({ state: 'pending', limit: RUNS_MAX })}`).data?.body;
 }
 
-/** Without jobs that need somebody for another reason, and runs that a pause holds on purpose. */
+/** Returns each job's oldest long-queued run, except for failing, paused and disabled jobs. */
 export function useWaiting(failures: readonly Failure[]): readonly ListedRun[] {
   const runs = usePending()?.items;
   const nowMs = useNow(LOOK_MS);
   return useMemo(() => {
     const failing = new Set(failures.filter((failure) => failure.is_lasting).map(({ job }) => job));
     const oldest = new Map<string, ListedRun>();
-    // The newest come first.
+    // Runs are listed newest first, so the oldest is set last.
     for (const run of runs ?? []) {
       const isLong = run.waiting_since !== null && nowMs - Date.parse(run.waiting_since) >= WAITS_LONG_MS;
       if (isLong && !failing.has(run.job) && !HELD.some((words) => run.why?.endsWith(words))) oldest.set(run.job, run);

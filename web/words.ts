@@ -1,4 +1,4 @@
-/** Small things that sentences are made of. */
+/** Text formatting helpers. */
 import type { Job, Preview } from '../src/api/rows/job-answers.ts';
 import { clockAndZone, duration } from './time.ts';
 
@@ -16,7 +16,7 @@ export function capital(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
-/** Of a job whose oldest run has waited for a place for a while; most have one within seconds. */
+/** Describes a job whose oldest run has been queued unusually long. Returns undefined otherwise. */
 export function waitingWords({ waiting_since: since }: Pick<Job, 'waiting_since'>, nowMs: number): string | undefined {
   const waitedMs = nowMs - Date.parse(since ?? '');
   return waitedMs >= WAITS_LONG_MS ? `waits for ${duration(waitedMs)}` : undefined;
@@ -24,13 +24,13 @@ export function waitingWords({ waiting_since: since }: Pick<Job, 'waiting_since'
 
 export const WAITS_LONG_MS = 60_000;
 
-/** `until 14:00: the database moves`. */
+/** For example, `until 14:00: database migration`. */
 export function endOfPause({ until, reason }: NonNullable<Job['paused']>, zone: string): string {
   const end = until === null ? 'until somebody resumes' : `until ${clockAndZone(until, zone)}`;
   return reason === '' ? end : `${end}: ${reason}`;
 }
 
-/** Times that a schedule names, and that the clocks skip on their day: ` 2027-03-28 02:30 is left out: …`. */
+/** Describes the scheduled times that a DST change skips. Each sentence starts with a space. */
 export function skippedTimes({ left_out: times }: Pick<Preview, 'left_out'>): string {
   const texts = times.map(({ local, clock_change: change }) => {
     const time = local.replace('T', ' ').replace(/:00$/, '');
@@ -39,12 +39,12 @@ export function skippedTimes({ left_out: times }: Pick<Preview, 'left_out'>): st
   return texts.join('');
 }
 
-/** `team=shop` for each entry. */
+/** Formats each entry as `team=shop`. */
 export function pairsOf(map: Readonly<Record<string, string>> | null | undefined): readonly string[] {
   return Object.entries(map ?? {}).map(([name, value]) => `${name}=${value}`);
 }
 
-/** A sentence of the server, with its times as the clock of the zone shows them. */
+/** Replaces the RFC 3339 timestamps in a server message with local times. */
 export function withClockTimes(text: string, zone: string): string {
   return text.replace(INSTANTS, (at) => clockAndZone(at, zone, 'second'));
 }

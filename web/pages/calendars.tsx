@@ -1,4 +1,4 @@
-/** Calendars: the days and hours on which jobs that name them do not run. */
+/** The calendars page. A calendar lists the days and hours when the jobs that use it do not run. */
 import { type ReactNode, useState } from 'react';
 import type { CalendarAnswer } from '../../src/api/rows/calendar-answers.ts';
 import { CLOSURE } from '../../src/jobs/calendar.ts';
@@ -108,11 +108,11 @@ interface LinesProps {
   readonly closed: readonly string[];
   readonly isReady: boolean;
   readonly onDone: () => void;
-  /** Buttons beside the one that saves. */
+  /** Additional buttons next to Save. */
   readonly children: ReactNode;
 }
 
-/** A calendar as people write it: a closure on each line. */
+/** Edits a calendar as text, one entry per line. */
 function Lines({ name, closed, isReady, onDone, children }: LinesProps) {
   const [text, setText] = useState(closed.join('\n'));
   const { may } = useRights();

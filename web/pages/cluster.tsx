@@ -1,4 +1,4 @@
-/** The servers that decide together: who leads, how far each is, who waits to join, and how this one fares. */
+/** The cluster page: leader, replication progress, servers waiting to join, and this server's metrics. */
 import type { Cluster } from '../../src/api/rows/cluster-answers.ts';
 import { part, query } from '../api.ts';
 import type { Server } from '../api-types.ts';
@@ -15,7 +15,7 @@ import { useRights } from '../rights.ts';
 import { duration } from '../time.ts';
 import { capital, count } from '../words.ts';
 
-/** Less is on its way. */
+/** A lag of up to this many entries is normal replication delay. */
 const BEHIND = 100;
 
 export function ClusterPage() {
@@ -96,7 +96,7 @@ export function ClusterPage() {
             </tbody>
           </table>
         </Card>
-        {/* Its figures are about all jobs. */}
+        {/* Metrics cover all jobs, so scoped tokens cannot read them. */}
         {!isLimited && <ThisServer />}
         <UndeliveredCard />
       </div>

@@ -1,4 +1,4 @@
-/** Writes a job: a form and its JSON side by side, checked by the server as it is typed. */
+/** The job editor: a form and its JSON side by side, validated by the server as the user types. */
 import { useQuery } from '@tanstack/react-query';
 import { type FormEvent, useState } from 'react';
 import { Link, useLocation, useSearchParams } from 'wouter';
@@ -22,7 +22,7 @@ import { isNewJob, readJob, useSaveJob } from '../save-job.ts';
 
 const BLANK: Base = { document: { name: '', schedule: '', command: '', targets: 1 }, index: null };
 
-/** A stored job, a copy of one, or a new one. */
+/** Edits an existing job, a copy of one, or a new job. */
 export function EditorPage({ name }: { readonly name?: string }) {
   const [params] = useSearchParams();
   const source = name ?? params.get('from');
@@ -30,18 +30,18 @@ export function EditorPage({ name }: { readonly name?: string }) {
     queryKey: ['definition', source],
     enabled: source !== null,
     queryFn: ({ signal }) => readJob(source ?? '', signal),
-    // A version from before would be taken for the newest.
+    // A cached version would be mistaken for the latest.
     gcTime: 0,
     refetchOnWindowFocus: false,
   });
   if (source === null) return <Editor key="new" page="new" first={BLANK} />;
-  // Once the job is here no failure takes away what somebody writes.
+  // Once the job has loaded, a failed refetch must not discard the user's input.
   if (stored.data === undefined || stored.isPlaceholderData)
     return stored.isError ? <Problem error={stored.error} /> : <Head title={source} />;
   const page = `${name === undefined ? 'copy' : 'edit'} ${source}`;
   const { document, index } = stored.data;
   const copy: Base = { document: { ...document, name: '' }, index: null };
-  // A job that is deleted while somebody writes can be made again.
+  // A job that was deleted during the edit can be recreated from the draft.
   const first = index === null ? keptDraft(page)?.base : name === undefined ? copy : stored.data;
   if (first === undefined) return <NoSuchJob name={source} />;
   return <Editor key={page} page={page} first={first} {...(name === undefined ? {} : { name })} />;
@@ -67,7 +67,7 @@ function Editor({ page, first, name }: EditorProps) {
   const check = useCheck(draft.type === 'document' ? draft.document : null);
   const timing = useTiming(document, check, name);
   const refused = saving.error instanceof Refusal ? saving.error : check.refusal;
-  // An empty field is no mistake before somebody saves.
+  // Do not flag empty fields until the user tries to save.
   const faults = (refused?.faults ?? []).filter(({ field }) => isTried || !isEmpty(valueAt(document, field)));
   const edit =
     <Values extends readonly unknown[]>(change: (...values: Values) => void) =>

@@ -1,4 +1,4 @@
-/** One job: when it runs, what became of each time and why, and what it does. */
+/** The job page: schedule, run history and definition. */
 import { useState } from 'react';
 import { Link, Redirect } from 'wouter';
 import type { Job, Preview, ScoreLine } from '../../src/api/rows/job-answers.ts';
@@ -25,7 +25,7 @@ import { capital, endOfPause, pairsOf, skippedTimes } from '../words.ts';
 
 const HOUR_MS = 3_600_000;
 const MEANING_MAX = 160;
-/** Something else than the time starts these. */
+/** Schedules that are not time-based. */
 const TIMELESS: ReadonlySet<string> = new Set(['@manually', '@reboot']);
 
 export function JobPage({ name }: { readonly name: string }) {
@@ -33,7 +33,7 @@ export function JobPage({ name }: { readonly name: string }) {
   const found = useApi<Job>(path, SOON_MS);
   const job = found.data?.body;
   const zone = useZone(job?.zone);
-  // While the page asks for it again, the job is still gone.
+  // Remember the 404, because a refetch clears the error.
   const [isGone, setIsGone] = useState(false);
   const isMissed = found.error instanceof Refusal && found.error.status === 404;
   if (isMissed !== isGone && (isMissed || job !== undefined)) setIsGone(isMissed);
@@ -94,20 +94,20 @@ function intervalOf(preview: Preview | undefined): number {
 interface WhenProps {
   readonly job: Job;
   readonly preview: Preview | undefined;
-  /** The next one that begins later than it was asked for. */
+  /** The job's next delayed run. */
   readonly delayed: ListedRun | undefined;
 }
 
-/** The schedule as a sentence, and the next times. */
+/** Describes the schedule and lists the next run times. */
 function When({ job, preview, delayed }: WhenProps) {
   const zone = useZone(job.zone);
   if (preview === undefined) return <p>&nbsp;</p>;
-  // On the clock that the sentence before is about.
+  // Use the schedule's zone, as the description does.
   const times = preview.times.map(({ utc }) => utc);
   const [next, ...later] = times.map((at) => clock(at, preview.zone, precisionOf(times)));
   const [first = ''] = times;
   const own = next === undefined || isSameClock(first, zone, preview.zone) ? '' : ` (${clock(first, zone)} ${zone})`;
-  // Some lines of cron mean too much for a sentence.
+  // Some cron expressions have descriptions that are too long to show.
   const meaning = preview.meaning.length > MEANING_MAX ? `By ${preview.schedule}` : capital(preview.meaning);
   return (
     <p>
@@ -138,7 +138,7 @@ function pauseOf(pause: NonNullable<Job['paused']>, zone: string): string {
   return `Paused${withWhom(pause.label)}${pause.by === undefined ? '' : ` by ${pause.by}`} ${endOfPause(pause, zone)}`;
 }
 
-/** `label`: of the pause; a job's own has none. */
+/** `label` is undefined if only this job is paused, and null if all jobs are. */
 function withWhom(label: string | null | undefined): string {
   if (label === undefined) return '';
   return label === null ? ' with all jobs' : ` with all jobs of ${label}`;

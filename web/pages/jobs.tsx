@@ -1,4 +1,4 @@
-/** All jobs: found by their name, filtered by the address, with their last outcomes, and orders for several at once. */
+/** The job list, with search, filters, recent outcomes and bulk actions. */
 import { useState } from 'react';
 import { Link } from 'wouter';
 import type { Job, ScoreLine } from '../../src/api/rows/job-answers.ts';

@@ -1,4 +1,4 @@
-/** The machines: how much they do, and whether they take new work. */
+/** The nodes page: status, load and draining. */
 import { Link } from 'wouter';
 import type { Member } from '../../src/api/rows/cluster-answers.ts';
 import { moreExecutors } from '../../src/jobs/node-executors.ts';
@@ -12,17 +12,17 @@ import { State } from '../parts/mark.tsx';
 import { useRights } from '../rights.ts';
 import { count } from '../words.ts';
 
-/** Every node has these, and they stand in columns of their own. */
+/** Built-in tags, which are shown separately. */
 const OWN_TAGS = new Set(['server', 'version']);
 
 export function NodesPage() {
   const found = useApi<readonly Member[]>('/v1/members', SOON_MS);
-  // Those that need somebody come first.
+  // List unreachable nodes first.
   const members = (found.data?.body ?? []).toSorted((one, other) => Number(isAway(other)) - Number(isAway(one)));
   const isLed = useIsLed();
   const orders = useOrders();
   const { caller, may, isLimited } = useRights();
-  // A token for some jobs may drain the nodes that are for these jobs alone.
+  // A scoped token may drain only the nodes dedicated to its jobs.
   const own = isLimited ? caller?.nodes : {};
   const mayDrain = ({ Tags: tags }: Member) =>
     may('node-drain') && own !== undefined && Object.entries(own).every(([tag, value]) => tags[tag] === value);
@@ -96,7 +96,7 @@ export function NodesPage() {
   );
 }
 
-/** All nodes have the others. Servers of earlier builds do not say any. */
+/** Lists only executors that not every node has. Older servers report none. */
 function Executors({ member: { executors = [] } }: { readonly member: Partial<Member> }) {
   const more = moreExecutors(executors);
   return more.length === 0 ? null : <small className="soft">also runs {more.join(', ')}</small>;

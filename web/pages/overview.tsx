@@ -1,4 +1,4 @@
-/** Is all well? What needs somebody, what runs now, and what comes next. */
+/** The overview page: what needs attention, what is running and what is due next. */
 import { useMemo, useState } from 'react';
 import { Link } from 'wouter';
 import type { Cluster, Member } from '../../src/api/rows/cluster-answers.ts';
@@ -24,7 +24,7 @@ import { useWaiting } from '../waiting.ts';
 import { count, endOfPause } from '../words.ts';
 
 const LINES_MAX = 12;
-/** Lines keep their places for so long. */
+/** How often the jobs in the timeline are reselected. */
 const CHOICE_MS = 60_000;
 const SPAN = '1h';
 
@@ -100,7 +100,7 @@ export function OverviewPage() {
   );
 }
 
-/** `others`: jobs that are late or wait. */
+/** `others` is the number of late or long-queued jobs. */
 function countsOf({ items }: Failures, others: number) {
   const lasting = items.filter((item) => item.is_lasting);
   const taken = lasting.filter((item) => item.taken !== undefined).length;

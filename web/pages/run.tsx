@@ -1,4 +1,4 @@
-/** One run: from due to ended, its attempts, and what they printed. */
+/** The run page: timeline, attempts and output. */
 import { Fragment } from 'react';
 import { Link, useLocation } from 'wouter';
 import type { Job, Why } from '../../src/api/rows/job-answers.ts';
@@ -19,9 +19,9 @@ import { useRights } from '../rights.ts';
 import { clock, clockAndZone, useZone } from '../time.ts';
 import { capital } from '../words.ts';
 
-/** Of a run on many nodes. */
+/** Limits the per-node remarks of a run on many nodes. */
 const REMARKS_MAX = 5;
-/** The server shows the output of no more executions at once. */
+/** The most executions whose output the server streams at once. */
 const TOGETHER_MAX = 100;
 
 export function RunPage({ job, id }: { readonly job: string; readonly id: string }) {
@@ -75,7 +75,7 @@ export function RunPage({ job, id }: { readonly job: string; readonly id: string
   );
 }
 
-/** The runs of other jobs that it has followed; builds before 0.9 noted none. */
+/** Links to the parent runs. Builds before 0.9 did not record them. */
 function Parents({ run: { cause, parents = [] }, zone }: { readonly run: WholeRun; readonly zone: string }) {
   if (parents.length === 0) return cause === 'parent' ? <p>It was started by its parent’s success.</p> : null;
   return (
@@ -109,7 +109,7 @@ function InWords({ job, time, zone }: { readonly job: string; readonly time: str
   );
 }
 
-/** The attempt that says how the run went. */
+/** Returns the attempt that best explains the run's outcome. */
 function tellingOf({ executions }: WholeRun): Execution | undefined {
   return tellingAttempt(executions, ({ outcome }) => outcome) ?? executions.at(-1);
 }
@@ -127,7 +127,7 @@ function describe(run: WholeRun, zone: string): string {
   return `${state === 'succeeded' || last.outcome === null ? '' : `(${why ?? endingWords(last)}) `}on ${last.node_name}${tries}. ${how}`;
 }
 
-/** Who stopped the run, nodes that it has left out, how far it is, and processes that hold it open. */
+/** Lists who updated or stopped the run, skipped nodes, progress, and processes that keep it open. */
 function remarksOn({
   stopped_by: by,
   updated_by: updater,
@@ -149,7 +149,7 @@ function remarksOn({
   ];
 }
 
-/** While another target runs, the run does not wait. */
+/** False while an attempt on another target is still running. */
 function isBetweenTries({ next_try_at: next = null, executions }: WholeRun): boolean {
   return next !== null && executions.every(({ outcome }) => outcome !== null);
 }
@@ -177,7 +177,7 @@ function Actions({ run }: { readonly run: WholeRun }) {
           Stop
         </button>
       )}
-      {/* Its job alone would do something else. */}
+      {/* Running the job again would not repeat this run's own parameters. */}
       {run.given === undefined && may('run') && (
         <button type="button" className="main" disabled={orders.isOff} onClick={again}>
           Run again

@@ -1,4 +1,4 @@
-/** The runs of all jobs, open ones first, then the last that ended. */
+/** The run list: active runs first, then the most recently finished. */
 import { Link } from 'wouter';
 import type { ListedRun } from '../../src/api/rows/run-answers.ts';
 import { useAddress } from '../address.ts';
@@ -29,9 +29,9 @@ const PER_PAGE = 50;
 const PAGES_MAX = 20;
 
 const OPEN = 'pending,running';
-/** Lists of these can be repeated. */
+/** State filters that offer a replay. */
 const AGAIN: ReadonlySet<string> = new Set(['failed,partially-failed', 'missed']);
-/** Of one call. */
+/** Per request. */
 const AGAIN_MAX = 1_000;
 
 const STATES = [
@@ -141,7 +141,7 @@ interface RunAgainProps {
   readonly onDone: () => void;
 }
 
-/** Repeats the runs that are shown, each once only. */
+/** Replays the listed runs, each at most once. */
 function RunAgain({ path, count, onDone }: RunAgainProps) {
   const orders = useOrders();
   const { may } = useRights();
@@ -173,7 +173,7 @@ function Search({ field, text }: { readonly field: string; readonly text: string
   );
 }
 
-/** The address has an instant, which means the same in each zone. */
+/** Stores a timestamp in the URL, so that a link means the same in every time zone. */
 function TimeFilter({ field, text, zone }: { readonly field: string; readonly text: string; readonly zone: string }) {
   const [read, write] = useAddress();
   const shown = read(field);
@@ -192,7 +192,7 @@ function TimeFilter({ field, text, zone }: { readonly field: string; readonly te
   );
 }
 
-/** What a run waits for, or why it failed, with the last line that it printed. */
+/** Returns why the run is waiting or why it failed, with its last line of output. */
 function whyOf(run: ListedRun, zone: string): string {
   const { why = '', last_line: line } = run;
   return line === undefined ? waitOf(run, zone) : `${why}: ${line}`;
@@ -201,7 +201,7 @@ function whyOf(run: ListedRun, zone: string): string {
 interface RowProps {
   readonly run: ListedRun;
   readonly precision: Precision;
-  /** It is the newest of its job, whose others do not stand here. */
+  /** The list is grouped by job, and this row shows the job's latest run. */
   readonly isOfMany: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** What comes: how much starts when, and the next times of the jobs that are due first. */
+/** The upcoming page: expected starts over time, and the next scheduled and delayed runs. */
 import { useMemo } from 'react';
 import { Link } from 'wouter';
 import type { ScoreLine } from '../../src/api/rows/job-answers.ts';
@@ -18,7 +18,7 @@ import { count } from '../words.ts';
 
 const JOBS_MAX = 30;
 const TIMES_MAX = 25;
-/** Of each job, and of all delayed runs. */
+/** The number of times fetched per job, and of delayed runs fetched in total. */
 const KNOWN_MAX = 20;
 const CHOICE_MS = 30_000;
 const NAMED_MAX = 6;
@@ -115,7 +115,7 @@ interface Start {
   readonly job: string;
 }
 
-/** Up to the moment from which on the starts of one of the lists are not known any more. */
+/** Merges the lists by time, up to the end of the earliest truncated list. */
 function timesOf(lists: readonly (readonly Start[])[]): readonly Time[] {
   const ends = lists.flatMap((starts) => (starts.length < KNOWN_MAX ? [] : [starts.at(-1)?.at ?? '']));
   const end = ends.sort()[0] ?? '9';

@@ -1,4 +1,4 @@
-/** Buttons for those who may press them; nobody else sees them. */
+/** Renders its children only if the user is permitted to perform the operation. */
 import type { ReactNode } from 'react';
 import type { Act } from '../acts.ts';
 import { useRights } from '../rights.ts';

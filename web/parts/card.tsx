@@ -1,4 +1,4 @@
-/** The boxes that pages are made of. */
+/** Basic layout components: card, page header, empty state and error message. */
 import { type ReactNode, useEffect } from 'react';
 import { Refusal } from '../api.ts';
 import type { useStill } from '../still.ts';
@@ -6,7 +6,7 @@ import type { useStill } from '../still.ts';
 export function Card(props: {
   readonly title: string;
   readonly note?: ReactNode;
-  /** Keeps what is in it still while somebody points at it: see `useStill`. */
+  /** Hover handlers from `useFrozenOnHover`. */
   readonly hold?: ReturnType<typeof useStill>[1];
   readonly children: ReactNode;
 }) {
@@ -22,7 +22,7 @@ export function Card(props: {
   );
 }
 
-/** Each page begins with what a colleague would say, and with what can be done. */
+/** The page header, with a headline and actions. Also sets the document title. */
 export function Head(props: {
   readonly title: string;
   readonly tab?: string;
@@ -53,7 +53,7 @@ export function Empty({ title, children }: { readonly title: string; readonly ch
   );
 }
 
-/** What the server said against something, with the fields that it is about. */
+/** Shows the error of a failed request, if any. */
 export function Problem({ error }: { readonly error: unknown }) {
   if (error === null || error === undefined) return null;
   const text = error instanceof Refusal ? error.message : 'the server did not answer: try again in a moment';

@@ -1,4 +1,4 @@
-/** The jobs that start this one, and those that it starts: a picture, and on a phone a list. A job that stands alone has none. */
+/** A job's dependency graph, shown as a list on narrow screens. Hidden if the job has no parents or children. */
 import { useEffect, useRef, useState } from 'react';
 import { Link } from 'wouter';
 import type { Job, ScoreLine } from '../../src/api/rows/job-answers.ts';
@@ -14,13 +14,13 @@ import { count } from '../words.ts';
 import { Card } from './card.tsx';
 import { State } from './mark.tsx';
 
-/** Of a job in the picture; styles/chain.css has the same. */
+/** The size of a node in px. Must match styles/chain.css. */
 const WIDTH = 176;
 const HEIGHT = 52;
 const COLUMN = WIDTH + 70;
 const ROW = HEIGHT + 14;
 
-/** The jobs near `name`, asked for one step after another. Null: there is no such job. */
+/** Loads the jobs around `name`, one level at a time. A job that cannot be loaded maps to null. */
 function useChain(name: string) {
   const [asked, setAsked] = useState<readonly string[]>([name]);
   const answers = useEach<Job>(asked.map((one) => `/v1/jobs/${part(one)}`));
@@ -48,8 +48,8 @@ export function ChainCard({ name }: { readonly name: string }) {
   ).data?.body;
   const box = useRef<HTMLDivElement>(null);
   const picture = placeChain(names, arrows);
-  // A chain that is larger than the card begins with this job in the middle.
-  // biome-ignore lint/correctness/useExhaustiveDependencies: the chain grows while its jobs are asked for.
+  // Centre this job if the graph is larger than the card.
+  // biome-ignore lint/correctness/useExhaustiveDependencies: re-centre as more jobs are loaded.
   useEffect(() => {
     const { current } = box;
     const own = current?.querySelector<HTMLElement>('[aria-current]');

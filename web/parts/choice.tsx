@@ -1,4 +1,4 @@
-/** One of a few values, all of them in sight. */
+/** A segmented control. */
 interface ChoiceProps<Value extends string> {
   readonly label: string;
   readonly values: readonly (readonly [value: Value, text: string])[];

@@ -1,4 +1,4 @@
-/** Somebody else has changed the job that is to be saved: both versions, field by field, to choose from. */
+/** Resolves an edit conflict by letting the user choose between two versions, field by field. */
 import { useEffect, useRef, useState } from 'react';
 import { type Document, isDocument } from '../draft.ts';
 import { type Difference, differencesOf, mergeOf } from '../versions.ts';
@@ -6,7 +6,7 @@ import { count } from '../words.ts';
 
 interface ConflictProps {
   readonly versions: { readonly base: Document; readonly mine: Document; readonly theirs: Document };
-  /** The person meant a new job, whose name another one has. */
+  /** The user is creating a job whose name is already taken. */
   readonly isNew: boolean;
   readonly isGone: boolean;
   readonly onSave: (merged: Document) => void;

@@ -1,10 +1,10 @@
-/** Asks for a word before something is done. The browser's own dialog keeps the keyboard inside and gives it back. */
+/** A confirmation dialog. The native element traps focus and restores it on close. */
 import { type ReactNode, useEffect, useRef } from 'react';
 
 interface DialogProps {
   readonly title: string;
   readonly yes: string;
-  /** What cannot be taken back looks so. */
+  /** Styles the action as destructive. */
   readonly isFinal?: boolean;
   readonly isReady?: boolean;
   readonly onYes: () => void;

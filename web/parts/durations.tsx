@@ -1,4 +1,4 @@
-/** How long the last runs took: one that takes far longer than the others stands out. */
+/** A scatter plot of recent run durations. */
 import type { ListedRun } from '../../src/api/rows/run-answers.ts';
 import { kindOfRun } from '../outcome.ts';
 import { duration } from '../time.ts';

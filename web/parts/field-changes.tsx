@@ -1,4 +1,4 @@
-/** What differs between two versions of a job: each field as it was, and as it became. */
+/** Shows the old and new value of each field that differs between two job versions. */
 import type { FieldChange } from '../../src/api/rows/audit-answers.ts';
 import { isDocument } from '../draft.ts';
 
@@ -6,7 +6,7 @@ const LENGTH_MAX = 160;
 
 interface FieldChangesProps {
   readonly changes: readonly FieldChange[];
-  /** Else long texts are cut. */
+  /** Disables truncation of long values. */
   readonly isWhole?: boolean;
 }
 

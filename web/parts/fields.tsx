@@ -1,4 +1,4 @@
-/** Inputs of a form whose values stand in the text of a job, each with what is wrong with it. */
+/** Form inputs bound to fields of the job document, with their validation errors. */
 import { createContext, type ReactNode, useContext, useId, useState } from 'react';
 import type { Check } from '../../src/api/rows/job-answers.ts';
 import type { Fault } from '../api.ts';
@@ -10,7 +10,7 @@ import { Choice } from './choice.tsx';
 export interface FormState {
   readonly document: Document;
   readonly faults: readonly Fault[];
-  /** When the job would run; undefined as long as that is not known. */
+  /** The schedule preview, or undefined if it is not available. */
   readonly timing: Check | undefined;
   readonly change: (path: string, value: unknown) => void;
 }
@@ -24,7 +24,7 @@ export const FormContext = createContext<FormState>({
 
 interface FieldProps {
   readonly label: string;
-  /** Such as `executor_config.command`. */
+  /** For example, `executor_config.command`. */
   readonly path: string;
   readonly hint?: ReactNode;
 }
@@ -32,7 +32,7 @@ interface FieldProps {
 interface TextFieldProps extends FieldProps {
   readonly format?: Format;
   readonly placeholder?: string;
-  /** Values to pick from; others are allowed. */
+  /** Suggestions. Other values are allowed. */
   readonly known?: readonly string[];
 }
 
@@ -40,7 +40,7 @@ export function TextField({ path, format = LINE, known, placeholder, ...rest }: 
   const { document, change } = useContext(FormContext);
   const list = useId();
   const value = valueAt(document, path);
-  // `1 day` stays as it is typed until the field is left, and is `24h` then.
+  // Show the text as typed (`1 day`) until blur, then the normalised value (`24h`).
   const [typed, setTyped] = useState<{ readonly text: string; readonly value: unknown }>();
   const written = value === undefined || value === null ? '' : format.write(value);
   const text = typed !== undefined && isSame(typed.value, value) ? typed.text : written;
@@ -60,7 +60,7 @@ export function TextField({ path, format = LINE, known, placeholder, ...rest }: 
           spellCheck: false,
           onBlur: () => setTyped(undefined),
         };
-        // An input would swallow line breaks.
+        // A single-line input would drop line breaks.
         if (format.lines !== undefined || text.includes('\n'))
           return <textarea {...common} rows={format.lines ?? 2} onChange={({ target }) => write(target.value)} />;
         return (
@@ -86,7 +86,7 @@ export function TextField({ path, format = LINE, known, placeholder, ...rest }: 
 
 interface ChoiceFieldProps extends FieldProps {
   readonly values: readonly (readonly [value: string, text: string])[];
-  /** The value of a job without the field. */
+  /** The default value. Selecting it removes the field. */
   readonly standard: string;
 }
 
@@ -151,7 +151,7 @@ function Field(
   );
 }
 
-/** Faults of a field, else its hint. */
+/** Shows a field's validation errors, or its hint if there are none. */
 export function Says(
   props: Pick<FieldProps, 'path' | 'hint'> & { readonly id?: string; readonly explained?: Explained },
 ) {

@@ -1,4 +1,4 @@
-/** Finds a job, a run or a node from everywhere; `/` leads here. */
+/** Global search for jobs, runs and nodes. The `/` key focuses it. */
 import { type KeyboardEvent, useEffect, useRef, useState } from 'react';
 import { Link, useLocation } from 'wouter';
 import type { Member } from '../../src/api/rows/cluster-answers.ts';
@@ -27,7 +27,7 @@ export function Find() {
   const [isOpen, setIsOpen] = useState(false);
   const settled = useSettled(text.trim());
   const found = useHits(settled);
-  // Enter must not open a job that was found for fewer letters.
+  // Enter must not open a result of an earlier query.
   const hits = settled === text.trim() ? found : [];
   const links = () => [...(box.current?.querySelectorAll<HTMLElement>('input, li a') ?? [])];
 

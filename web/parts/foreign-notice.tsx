@@ -1,4 +1,4 @@
-/** Says on each page why nothing can be changed from here, before somebody presses a button. */
+/** A banner that explains why the server rejects writes from this origin. */
 import { useForeign } from '../foreign.ts';
 
 export function ForeignNotice() {

@@ -1,4 +1,4 @@
-/** A page that cannot be drawn says so. Without a guard it would take the menu with it, and leave nothing but white. */
+/** An error boundary. Without it, a rendering error would blank the whole UI, including the menu. */
 import { Component, type ReactNode } from 'react';
 import { Empty } from './card.tsx';
 

@@ -1,4 +1,4 @@
-/** Each time and what became of it, runs by hand among them, newest first. */
+/** A job's run history: schedule outcomes and unscheduled runs, newest first. */
 
 import { useState } from 'react';
 import { Link } from 'wouter';
@@ -25,7 +25,7 @@ import { WhyNow } from './why-now.tsx';
 
 interface HistoryProps {
   readonly job: string;
-  /** The page says already why the job has not run. */
+  /** The page already explains why the job has not run. */
   readonly isExplained: boolean;
   readonly line: ScoreLine | undefined;
   readonly runs: readonly ListedRun[];
@@ -36,7 +36,7 @@ interface HistoryProps {
 interface Row {
   readonly key: string;
   readonly atMs: number;
-  /** Later than `atMs` where it stands for a stretch of times. */
+  /** Later than `atMs` if the row covers a range of scheduled times. */
   readonly lastMs: number;
   readonly kind: Kind;
   readonly word: string;

@@ -1,4 +1,4 @@
-/** Asks for the parameters of one run. */
+/** Prompts for the inputs of a manual run. */
 import { useId, useState } from 'react';
 import type { Input, Inputs } from '../../src/jobs/inputs.ts';
 import { Dialog } from './dialog.tsx';
@@ -6,7 +6,7 @@ import { Dialog } from './dialog.tsx';
 interface InputsDialogProps {
   readonly job: string;
   readonly inputs: Inputs;
-  /** Without those that the person has left as they are. */
+  /** Receives only the values that the user edited. */
   readonly onRun: (values: Readonly<Record<string, string>>) => void;
   readonly onNo: () => void;
 }

@@ -1,4 +1,4 @@
-/** Orders for one job: run and edit at once, the rest behind one button. */
+/** The action buttons of the job page: Run, Edit, and a menu with the rest. */
 import { useIsMutating } from '@tanstack/react-query';
 import { useState } from 'react';
 import { Link, useLocation } from 'wouter';
@@ -35,11 +35,11 @@ export function JobActions({ job }: { readonly job: Job }) {
   const [, go] = useLocation();
   const running = useOrders<Started>();
   const orders = useJobOrders();
-  // Past times may take hours to run, in which everything else goes on, other pages too.
+  // A backfill may take hours. It has its own mutation, so that it blocks no other action and survives navigation.
   const making = ['make-up', job.name];
   const madeUp = useOrders<Started>(making);
   const isMakingUp = useIsMutating({ mutationKey: making }) > 0;
-  /** To delete: the job as it was when the person was asked. */
+  /** The open dialog. For a deletion, the job as it was when the dialog opened. */
   const [asked, setAsked] = useState<'pause' | 'make-up' | 'inputs' | Job>();
   const isBusy = running.isOff || orders.isOff;
   const refused = orders.data?.find(({ isRefused }) => isRefused);
@@ -77,7 +77,7 @@ export function JobActions({ job }: { readonly job: Job }) {
       body: { scheduled_at: time },
       untilDone: async ({ run }: Started) => run && untilEnded(run.id),
     }));
-    // The person may be on another page by then.
+    // Use the promise, because the user may have left the page by then.
     madeUp.mutateAsync(each).then(
       () => say(`${what} of ${job.name}: all have run.`),
       (error: Error) => say(`${what} of ${job.name}: ${error.message}`),

@@ -1,4 +1,4 @@
-/** All fields of a job: those that most jobs need first, the others behind one line. */
+/** The job form: common fields first, the rest in a collapsible section. */
 import { useContext, useState } from 'react';
 import { Link } from 'wouter';
 import type { CalendarAnswer } from '../../src/api/rows/calendar-answers.ts';
@@ -154,7 +154,7 @@ export function JobForm({ isNew, onExecutor }: JobFormProps) {
   );
 }
 
-/** Suggests the calendars that there are. */
+/** Suggests existing calendars. */
 function CalendarsField() {
   const { document } = useContext(FormContext);
   const calendars = useApi<readonly CalendarAnswer[]>('/v1/calendars').data?.body ?? [];
@@ -179,7 +179,7 @@ function CalendarsField() {
   );
 }
 
-/** Open as soon as the job has one of them, and then until somebody closes them. */
+/** Opens if one of its fields is set or invalid, and stays open until the user closes it. */
 function OtherFields() {
   const { document, faults, timing } = useContext(FormContext);
   const [isOpen, setIsOpen] = useState(false);

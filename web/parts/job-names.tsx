@@ -1,8 +1,8 @@
-/** The names of the jobs that an order is for, so that nobody changes a job unseen. */
+/** Lists the jobs that a bulk action applies to, so that none is changed unnoticed. */
 
 interface JobNamesProps {
   readonly names: readonly string[];
-  /** Jobs that the list on the page does not show now. */
+  /** Selected jobs that the list does not currently show. */
   readonly hidden: readonly string[];
 }
 

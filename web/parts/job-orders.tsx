@@ -1,4 +1,4 @@
-/** Orders for several jobs at once. The page names the jobs before, and says how each order ended. */
+/** Bulk actions on selected jobs, with confirmation and per-job results. */
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
 import type { Act } from '../acts.ts';
@@ -33,9 +33,9 @@ const SIMPLE: readonly (readonly [text: string, order: JobOrder, question: strin
 ];
 
 interface JobOrdersProps {
-  /** Chosen, also on other pages of the list. */
+  /** The selected jobs, including those on other pages. */
   readonly names: readonly string[];
-  /** In the list now. */
+  /** The jobs that the list currently shows. */
   readonly shown: readonly string[];
   readonly onChoose: (names: readonly string[]) => void;
 }
@@ -71,7 +71,7 @@ export function JobOrders({ names, shown, onChoose }: JobOrdersProps) {
               key={text}
               type="button"
               disabled={orders.isOff}
-              // Somebody who does not see a job may have forgotten it.
+              // Confirm unless the selection is a single, visible job.
               onClick={() =>
                 names.length === 1 && hidden.length === 0 ? give(order) : setAsked({ text, order, question })
               }
@@ -129,7 +129,7 @@ export function JobOrders({ names, shown, onChoose }: JobOrdersProps) {
   );
 }
 
-/** Jobs of which the same is to be said share a line. */
+/** Groups jobs with the same result on one line. */
 function Outcomes(props: {
   readonly outcomes: readonly Outcome[];
   readonly onClose: () => void;

@@ -1,4 +1,4 @@
-/** The job as JSON, with all that the fields of the form do not say. */
+/** The JSON editor, with the errors and warnings that the form does not show. */
 import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
 import type { Fault } from '../api.ts';
 import { meaningOf } from '../form-fields.ts';
@@ -8,7 +8,7 @@ interface JsonCardProps {
   readonly text: string;
   readonly isReadOnly: boolean;
   readonly onText: (text: string) => void;
-  /** Why the text is no job yet. */
+  /** The parse error, if any. */
   readonly problem: string | undefined;
   readonly faults: readonly Fault[];
   readonly warnings: readonly string[];

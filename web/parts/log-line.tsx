@@ -1,10 +1,10 @@
-/** One line of an output, with the colours that its program gave it. */
+/** One line of output, with its ANSI colours. */
 import type { CSSProperties } from 'react';
 import type { PrintedLine } from '../printed.ts';
 import { type Look, piecesOf } from '../terminal.ts';
 
 const FAULT = /\b(error|errors|fatal|failed|failure|exception|panic|timed out|denied|exit status [1-9])/i;
-/** More of one line would hold up the page. */
+/** Longer lines are truncated to keep the page responsive. */
 const SHOWN_MAX = 20_000;
 
 interface LogLineProps {
@@ -30,7 +30,7 @@ export function LogLine({ line, hasFailed, isLinked, onLink }: LogLineProps) {
       </button>
       <span>
         {piecesOf(raw.slice(0, SHOWN_MAX), look).pieces.map((piece, at) => (
-          // biome-ignore lint/suspicious/noArrayIndexKey: the pieces of a line have no other name, and keep no state.
+          // biome-ignore lint/suspicious/noArrayIndexKey: segments have no ID and no state.
           <Piece key={at} {...piece} />
         ))}
         {more > 0 && <i> … and {more.toLocaleString('en')} characters, which the download has</i>}

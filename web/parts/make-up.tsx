@@ -1,4 +1,4 @@
-/** Runs a job for times that are past, such as those that a downtime has cost: what `carillon job backfill` does. */
+/** The backfill dialog, the equivalent of `carillon job backfill`. */
 import type { UseQueryResult } from '@tanstack/react-query';
 import { useState } from 'react';
 import type { Job, MissedLine, Preview } from '../../src/api/rows/job-answers.ts';
@@ -9,11 +9,11 @@ import { count } from '../words.ts';
 import { Problem } from './card.tsx';
 import { Dialog } from './dialog.tsx';
 
-/** As many as one answer names: of the schedule, and of the record. */
+/** The most times that one response lists, for the schedule preview and for missed times. */
 const NAMED_MAX = 100;
 const MISSED_MAX = 1_000;
 
-/** Times that were not to run: each kind is added by a click. */
+/** Kinds of skipped times that the user can opt to include. */
 const KINDS = [
   ['paused', 'that a pause has skipped'],
   ['restored', 'between a backup and its restore, which may have run'],
@@ -102,7 +102,7 @@ interface Stretch {
 
 const NO_OTHERS: MissedLine['others'] = { paused: 0, restored: 0, skipped: 0 };
 
-/** The times that the record of the job has as missed, by the schedules of then. Null: nothing is asked. */
+/** Loads the times recorded as missed, under the schedules in effect at the time. Null disables the query. */
 function useMissed(job: string, stretch: Stretch | null, also: readonly Kind[]) {
   const range = rangeOf(stretch);
   const wanted = range && { ...range, also: also.join(), times: MISSED_MAX, limit: 1 };
@@ -118,10 +118,10 @@ function useMissed(job: string, stretch: Stretch | null, also: readonly Kind[]) 
   };
 }
 
-/** The times that the schedule of today names, whatever became of them. */
+/** Loads the times of the current schedule, regardless of their outcome. */
 function useNamed(job: string, stretch: Stretch | null) {
   const range = rangeOf(stretch);
-  // The schedule is asked for what comes after an instant.
+  // The preview's `from` is exclusive.
   const after = range && { from: new Date(Date.parse(range.from) - 1).toISOString(), count: NAMED_MAX };
   const found = useApi<Preview>(after && `/v1/jobs/${part(job)}/preview${query(after)}`, false);
   const all = range === null ? [] : (found.data?.body.times ?? []);
@@ -139,7 +139,7 @@ function rangeOf(stretch: Stretch | null) {
   return { from: new Date(stretch.fromMs).toISOString(), to: new Date(stretch.toMs).toISOString() };
 }
 
-/** A time that was missing before may have run meanwhile. */
+/** Cached data does not count, because a missed time may have run since. */
 function isHere({
   data,
   isPlaceholderData,

@@ -1,4 +1,4 @@
-/** One mark for each outcome: shape and colour say the same thing. */
+/** Status icons. Each status has its own shape as well as its own colour. */
 import type { ReactNode } from 'react';
 import { type Kind, WORDS } from '../outcome.ts';
 
@@ -59,7 +59,7 @@ export function Mark({ kind }: { readonly kind: Kind }) {
   );
 }
 
-/** A mark and its word. */
+/** A status icon with its label. */
 export function State({ kind, children }: { readonly kind: Kind; readonly children?: ReactNode }) {
   return (
     <span className="state">

@@ -1,4 +1,4 @@
-/** One month of a calendar: closed days are dark, those with closed hours half so. */
+/** The month view of a calendar, with closed and partly closed days shaded. */
 import { useMemo, useState } from 'react';
 import { daysOf, type Month, monthAfter, notedDays } from '../month.ts';
 import { localOf, useZone } from '../time.ts';

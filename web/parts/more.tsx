@@ -1,10 +1,10 @@
-/** Things that are done seldom, behind one button. */
+/** A dropdown menu for less common actions. */
 import { type ReactNode, useEffect, useRef, useState } from 'react';
 
 export function More({ label = 'More', children }: { readonly label?: ReactNode; readonly children: ReactNode }) {
   const [isOpen, setIsOpen] = useState(false);
   const box = useRef<HTMLDivElement>(null);
-  /** What had the focus goes away with the items; a dialog gives it back to the button too. */
+  /** The focused item is about to unmount, so focus the button. A dialog then also returns focus to it. */
   const shut = () => {
     box.current?.querySelector('button')?.focus();
     setIsOpen(false);
@@ -31,8 +31,8 @@ export function More({ label = 'More', children }: { readonly label?: ReactNode;
         {label}
       </button>
       {isOpen && (
-        // biome-ignore lint/a11y/noStaticElementInteractions: the buttons in it are what is pressed, by keys too.
-        // biome-ignore lint/a11y/useKeyWithClickEvents: a button's key is a click as well.
+        // biome-ignore lint/a11y/noStaticElementInteractions: handles clicks that bubble up from its buttons.
+        // biome-ignore lint/a11y/useKeyWithClickEvents: keyboard activation of a button also fires a click.
         <div className="more-items" onClick={shut}>
           {children}
         </div>

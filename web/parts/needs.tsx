@@ -1,4 +1,4 @@
-/** What needs somebody, and what went wrong since yesterday: a line for each job, with its reason and a way to run it again. */
+/** The overview's list of jobs that need attention or failed recently, with reasons and actions. */
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
 import type { Cluster } from '../../src/api/rows/cluster-answers.ts';
@@ -20,11 +20,11 @@ import { Card, Problem } from './card.tsx';
 import { Mark } from './mark.tsx';
 import { quarantineText, ReleaseButton } from './quarantine.tsx';
 
-/** Jobs that need somebody stand there first, and leave no room to others. */
+/** Jobs that need attention come first and displace recovered jobs. */
 const SHOWN_MAX = 20;
 const MENDED_MAX = 6;
 
-/** Those whose newest time that is over was late, and that need nobody for another reason. */
+/** Returns the jobs whose last finished scheduled run was late, except those already listed as failures. */
 export function lateOnes(lines: readonly ScoreLine[], failures: readonly Failure[]): readonly ScoreLine[] {
   return lines.flatMap((line) => {
     const last = line.past.find(({ outcome }) => outcome !== 'open');
@@ -35,13 +35,13 @@ export function lateOnes(lines: readonly ScoreLine[], failures: readonly Failure
 
 export function NeedsCard(props: {
   readonly failures: Failures | undefined;
-  /** Why there are none yet. */
+  /** The error from loading `failures`. */
   readonly error: unknown;
   readonly late: readonly ScoreLine[];
-  /** Of each job that waits for a place, the oldest run. */
+  /** The oldest run of each long-queued job. */
   readonly waiting: readonly ListedRun[];
   readonly cluster: Cluster | undefined;
-  /** The choice of the time since when. */
+  /** The period selector. */
   readonly since: ReactNode;
 }) {
   const { since, error, ...shown } = props;
@@ -92,7 +92,7 @@ export function NeedsCard(props: {
   );
 }
 
-/** Another choice of time is shown at once, and so is who mends what. */
+/** A key that updates the frozen list when the period, an acknowledgement or a quarantine changes. */
 function failuresOf(failures: Failures | undefined): string {
   if (failures === undefined) return '';
   const taken = failures.items
@@ -182,7 +182,7 @@ function takenWords({ taken }: Failure, zone: string): string {
   return ` ${capital(taken.by ?? 'somebody')} is on it until ${clockAndZone(taken.until, zone)}.`;
 }
 
-/** So that two people do not mend one thing. */
+/** Acknowledges a failure, so that two people do not work on the same one. */
 function OnIt({ failure: { job, taken } }: { readonly failure: Failure }) {
   const orders = useOrders();
   const { may } = useRights();
@@ -203,7 +203,7 @@ function OnIt({ failure: { job, taken } }: { readonly failure: Failure }) {
   );
 }
 
-/** `failed twice, missed a time`. */
+/** For example, `failed twice, missed 1 run`. */
 function countsOf({ failed, missed, counted_from: from }: Failure): string {
   const least = from === null ? '' : 'at least ';
   const parts = [
@@ -241,7 +241,7 @@ function pathOf(job: string, run?: string | null): string {
   return `/jobs/${part(job)}${run == null ? '' : `/runs/${part(run)}`}`;
 }
 
-/** `label`: for those who hear it without the rest. */
+/** `label` is for screen readers and must make sense out of context. */
 function Way({
   href,
   label,
@@ -262,7 +262,7 @@ function Need(props: {
   readonly kind: 'bad' | 'missed' | 'late';
   readonly title: ReactNode;
   readonly why: string;
-  /** The last one that was printed. */
+  /** The last line of output. */
   readonly line?: string;
   readonly action: ReactNode;
   readonly children?: ReactNode;

@@ -1,4 +1,4 @@
-/** The schedule in words, with its next times, while somebody writes it. */
+/** Previews the schedule in the job editor: its description and next run times. */
 import { useContext } from 'react';
 import { parentsIn } from '../../src/jobs/parents-first.ts';
 import { clock, precisionOf } from '../time.ts';
@@ -10,7 +10,7 @@ const TIMES = 4;
 export function NextTimes() {
   const { document, timing } = useContext(FormContext);
   if (timing === undefined || (!document['schedule'] && parentsIn(document).length === 0)) return null;
-  // On the clock that the sentence is about, whatever the reader's shows.
+  // Use the schedule's zone, as the description does, rather than the user's.
   const { zone } = timing;
   const times = timing.times.slice(0, TIMES).map(({ utc }) => utc);
   const isCounted = /^\s*@every/i.test(timing.schedule) && !timing.exists;

@@ -1,9 +1,8 @@
-/** What to do first, in place of empty lists. */
+/** Empty states for jobs, and the button that creates one. */
 import { Link } from 'wouter';
 import { Allowed } from './allowed.tsx';
 import { Empty } from './card.tsx';
 
-/** In place of a job that is not there. */
 export function NoSuchJob({ name }: { readonly name: string }) {
   return (
     <Empty title={`There is no job ${name}`}>

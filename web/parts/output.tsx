@@ -1,4 +1,4 @@
-/** What an attempt printed. Only the lines in sight are in the page, so that megabytes scroll as easily as ten lines. */
+/** The output viewer. The list is virtualised, so that megabytes of output scroll smoothly. */
 import { useVirtualizer } from '@tanstack/react-virtual';
 import { useEffect, useMemo, useRef, useState } from 'react';
 import type { Execution } from '../../src/api/rows/run-answers.ts';
@@ -10,12 +10,12 @@ import { count } from '../words.ts';
 import { LogLine } from './log-line.tsx';
 
 const LINE_PX = 21;
-/** So near to its end a box counts as scrolled there. */
+/** Within this distance of the bottom, the view counts as scrolled to the end. */
 const END_PX = 30;
 
 interface OutputProps {
   readonly execution: Execution;
-  /** Undefined: it is being asked for. */
+  /** Undefined while loading. */
   readonly printed: Printed | undefined;
 }
 
@@ -31,7 +31,7 @@ export function Output({ execution, printed }: OutputProps) {
   const hasFailed = !isOpen && execution.outcome !== 'succeeded';
   const [read, write] = useAddress();
   const linked = Number(read('line'));
-  // People look for the reason at the end.
+  // Start at the end for running and failed attempts, where errors usually are.
   const log = useLog({ count: shown.length, isWrapped, isAtEnd: (isOpen || hasFailed) && linked === 0 });
   const linkedAt = linked === 0 ? -1 : shown.findIndex(({ number }) => number === linked);
   const { scrollToIndex } = log.rows;
@@ -39,7 +39,7 @@ export function Output({ execution, printed }: OutputProps) {
     if (linkedAt >= 0) scrollToIndex(linkedAt, { align: 'center' });
   }, [linkedAt, scrollToIndex]);
 
-  /** The run may have other attempts by the time that somebody opens the address. */
+  /** The link includes the execution, because the run may have more attempts by the time it is opened. */
   const link = (line: number) => {
     write('execution', execution.id);
     write('line', String(line));
@@ -83,7 +83,7 @@ export function Output({ execution, printed }: OutputProps) {
         className={isWrapped ? 'log wrapped' : 'log'}
         ref={log.box}
         onScroll={log.onScroll}
-        // biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reached by keys.
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be focusable.
         tabIndex={0}
         role="log"
         aria-live="off"
@@ -119,7 +119,7 @@ export function Output({ execution, printed }: OutputProps) {
   );
 }
 
-/** The lines in sight. The end stays in sight as it grows, until somebody scrolls up. */
+/** Virtualises the lines, and follows new output until the user scrolls up. */
 function useLog(options: { readonly count: number; readonly isWrapped: boolean; readonly isAtEnd: boolean }) {
   const { count: lines, isWrapped, isAtEnd } = options;
   const [follows, setFollows] = useState(isAtEnd);
@@ -131,10 +131,10 @@ function useLog(options: { readonly count: number; readonly isWrapped: boolean; 
     estimateSize: () => LINE_PX,
     overscan: 20,
   });
-  // biome-ignore lint/correctness/useExhaustiveDependencies: lines that were wrapped have other heights.
+  // biome-ignore lint/correctness/useExhaustiveDependencies: wrapping changes the row heights.
   useEffect(() => rows.measure(), [isWrapped, rows]);
   const height = rows.getTotalSize();
-  // biome-ignore lint/correctness/useExhaustiveDependencies: it is the height that moves the end.
+  // biome-ignore lint/correctness/useExhaustiveDependencies: scroll again whenever the height changes.
   useEffect(() => {
     if (follows && box.current !== null) box.current.scrollTop = box.current.scrollHeight;
   }, [follows, height]);
@@ -148,7 +148,7 @@ function useLog(options: { readonly count: number; readonly isWrapped: boolean; 
   return { box, rows, follows, setFollows, onScroll };
 }
 
-/** All that the servers keep of it, which may be more than the page holds. */
+/** Downloads all stored output, which may be more than the page holds. */
 async function download({ run, node_name: node }: Execution): Promise<void> {
   try {
     const response = await open(`/v1/runs/${part(run)}/logs${query({ node })}`, {});

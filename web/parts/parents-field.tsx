@@ -1,4 +1,4 @@
-/** The jobs that a job waits for, each with how it must have ended. Below them is always a line for one more. */
+/** Edits a job's parents and the outcome required of each. An empty last row adds another parent. */
 import { useContext, useId, useState } from 'react';
 import { ENDS } from '../../src/jobs/after-jobs.ts';
 import { documentStartsBy } from '../../src/jobs/parents-first.ts';
@@ -25,7 +25,7 @@ export function ParentsField() {
   const { document, change } = useContext(FormContext);
   const list = useId();
   const says = useId();
-  // A line without a name stays until the field is left, so that people can write another name there.
+  // Keep an emptied row until blur, so that the user can type another name.
   const [typed, setTyped] = useState<{ readonly parents: readonly Parent[]; readonly value: unknown }>();
   const [sought, setSought] = useState('');
   const { jobs } = useJobs({ find: useSettled(sought), _end: KNOWN_MAX });
@@ -39,7 +39,7 @@ export function ParentsField() {
     setTyped({ parents: next, value: [undefined, stored] });
     change('after', stored);
     if (!document['parent_job']) return;
-    // Such a job runs by no schedule, whatever stands there.
+    // A job with `parent_job` ignores its schedule, so clear the schedule when converting to `after`.
     change('parent_job', undefined);
     change('schedule', '');
   };
@@ -55,7 +55,7 @@ export function ParentsField() {
       >
         <legend className="label">After other jobs</legend>
         {[...parents, NOBODY].map((parent, at) => (
-          // biome-ignore lint/suspicious/noArrayIndexKey: a line keeps its place while its name is written.
+          // biome-ignore lint/suspicious/noArrayIndexKey: a row must keep its identity while its name is edited.
           <div key={at} className="parent">
             <input
               aria-label={at === parents.length ? 'Another job' : `Job ${at + 1}`}
@@ -119,7 +119,7 @@ export function ParentsField() {
   );
 }
 
-/** Text that names no jobs stays as it was typed, for the server to refuse. */
+/** Invalid text is kept as typed, for the server to reject. */
 function parentsOf(document: Document): readonly Parent[] {
   const { parents, ends } = documentStartsBy(document);
   if (parents.length > 0) return parents.map((name, at) => ({ name, end: ends[at] ?? NOBODY.end }));

@@ -1,4 +1,4 @@
-/** Holds jobs back for a while, with a reason for those who wonder. */
+/** The dialog for pausing jobs, with an end time and a reason. */
 import { type ReactNode, useState } from 'react';
 import { useApi } from '../data.ts';
 import { clock, useNow } from '../time.ts';
@@ -7,11 +7,11 @@ import { Dialog } from './dialog.tsx';
 
 interface PauseDialogProps {
   readonly what: string;
-  /** The zone of the job, if there is only one. Default: the cluster's. */
+  /** The job's time zone, when pausing a single job. Defaults to the cluster's. */
   readonly zone?: string;
   readonly onPause: (fields: { readonly reason: string; readonly until: string }) => void;
   readonly onNo: () => void;
-  /** Names the jobs. */
+  /** The list of affected jobs. */
   readonly children?: ReactNode;
 }
 

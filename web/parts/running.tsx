@@ -1,4 +1,4 @@
-/** What runs at this moment, the longest first, and what waits. */
+/** Lists running attempts, longest-running first, and queued runs. */
 import { Link } from 'wouter';
 import type { Execution } from '../../src/api/rows/run-answers.ts';
 import { part } from '../api.ts';
@@ -19,7 +19,7 @@ export function RunningCard() {
   const busy = useApi<readonly Execution[]>('/v1/busy', SOON_MS).data;
   const [running, hold] = useStill(busy?.body ?? []);
   const { items: pending = [], next = null } = usePending() ?? {};
-  /** The oldest of each job. */
+  /** The oldest queued run of each job. */
   const waiting = new Map(pending.map((run) => [run.job, run]));
   const waits = pending.length === 0 ? '' : `, ${pending.length}${next === null ? '' : '+'} waiting`;
   return (

@@ -1,4 +1,4 @@
-/** A score with the choice of how much time it shows. */
+/** A timeline with its range selector and legend. */
 import type { ScoreLine } from '../../src/api/rows/job-answers.ts';
 import { query } from '../api.ts';
 import { SOON_MS, useApi } from '../data.ts';
@@ -22,7 +22,7 @@ const NOTES_MAX = 100;
 const KINDS: readonly Kind[] = ['ok', 'run', 'late', 'bad', 'missed', 'skip', 'next'];
 const CHOICES = SPANS.map(({ name, text }) => [name, text] as const);
 
-/** The lines that a card with the same jobs and span shows. */
+/** Loads one timeline row per job. Callers with the same jobs and range share the query. */
 export function useLines(jobs: readonly string[], fallback: SpanName, hasPast = true): readonly ScoreLine[] {
   const [span] = useSpan(fallback);
   const range = { ...askedRange(span, hasPast, Date.now()), limit: NOTES_MAX };

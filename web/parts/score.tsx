@@ -1,4 +1,4 @@
-/** The score: a line for each job, a mark for each nominal time, the past to the left of now. People point at a mark to read it. */
+/** The timeline chart: one row per job and one marker per run or scheduled time, with details on hover. */
 import { type PointerEvent, useCallback, useEffect, useMemo, useRef, useState } from 'react';
 import { Link, useLocation } from 'wouter';
 import type { ScoreLine } from '../../src/api/rows/job-answers.ts';
@@ -15,17 +15,17 @@ interface ScoreProps {
   readonly toMs: number;
   readonly nowMs: number;
   readonly zone: string;
-  /** On the page of one job its name says nothing. */
+  /** Whether to label the rows with job names. */
   readonly isNamed?: boolean;
-  /** When each job is due next, or `HELD`, for lines on which nothing is to come. */
+  /** Each job's next run time, or `PAUSED`, for rows with no upcoming marker in range. */
   readonly nexts?: ReadonlyMap<string, string>;
 }
 
-/** Half the width of a letter on the axis: a time that would be cut at an edge is left out. */
+/** Half the width of an axis label character in px, used to omit labels that would be clipped. */
 const HALF_LETTER = 3.3;
 const LINE = 34;
 const TOP = 40;
-/** Marks closer than this become one. */
+/** Markers closer than this many px are merged. */
 const GAP = 11;
 
 export function Score({ lines, fromMs, toMs, nowMs, zone, isNamed = true, nexts }: ScoreProps) {
@@ -49,7 +49,7 @@ export function Score({ lines, fromMs, toMs, nowMs, zone, isNamed = true, nexts 
     [lines, nowMs, leastMs, isShown],
   );
 
-  /** One listener for all marks: the nearest one of the line is meant, so that a finger need not hit it. */
+  /** Finds the nearest marker in the row, so that a touch need not hit it exactly. */
   const find = (event: PointerEvent | React.MouseEvent) => {
     const place = event.currentTarget.getBoundingClientRect();
     const [px, py] = [event.clientX - place.left, event.clientY - place.top];
@@ -69,7 +69,7 @@ export function Score({ lines, fromMs, toMs, nowMs, zone, isNamed = true, nexts 
 
   return (
     <div className="score" ref={box}>
-      {/* biome-ignore lint/a11y/useKeyWithClickEvents: what a mark tells and leads to stands in tables too, which keys reach. */}
+      {/* biome-ignore lint/a11y/useKeyWithClickEvents: the same data and links are in keyboard-accessible tables. */}
       <svg
         width={width}
         height={height}
@@ -166,7 +166,7 @@ function Drawn(props: {
   );
 }
 
-/** Of a time behind the end of the line. */
+/** Labels a next run time that is beyond the visible range. */
 function farTime(next: string | undefined, toMs: number, zone: string): string {
   if (next === HELD) return HELD;
   const atMs = Date.parse(next ?? '');
@@ -184,7 +184,7 @@ function describe(job: string, notes: readonly Note[]): string {
   return `${job}: ${[...counts].map(([word, count]) => `${count} ${word}`).join(', ') || 'nothing'}`;
 }
 
-/** Where times stand in a drawing of this width; names have room to the left. */
+/** Maps times to x coordinates, leaving room for job names on the left. */
 export function axisOf(width: number, isNamed: boolean, fromMs: number, toMs: number) {
   const left = isNamed ? Math.min(190, Math.max(124, width * 0.17)) : 8;
   const right = width - 10;
@@ -195,7 +195,7 @@ export function axisOf(width: number, isNamed: boolean, fromMs: number, toMs: nu
 const DAY_MS = 86_400_000;
 const STEPS_MIN = [1, 2, 5, 10, 15, 30, 60, 120, 180, 240, 360, 720, 1_440, 2_880, 5_760, 10_080];
 
-/** Round times on the clock of the zone, no closer than their texts allow. */
+/** Returns ticks at round local times, spaced so that their labels fit. */
 function ticks(fromMs: number, toMs: number, width: number, zone: string) {
   const most = Math.max(2, Math.floor(width / 90));
   const stepMs = (STEPS_MIN.find((step) => (toMs - fromMs) / (step * 60_000) <= most) ?? 10_080) * 60_000;

@@ -1,9 +1,9 @@
-/** Since when failures are listed: a span, or a time of one's own. */
+/** Selects the period for which failures are listed: a preset or a custom start time. */
 import { isSpan, SINCE } from '../failures.ts';
 import { instantOf, localOf } from '../time.ts';
 
 const DAY_MS = 86_400_000;
-/** Shows the field for a time. */
+/** The option that shows the custom time input. */
 const OWN = 'own';
 
 interface SinceChoiceProps {

@@ -1,4 +1,4 @@
-/** How much starts when: what ran before now, what the schedules name after it. */
+/** A histogram of past and scheduled run starts. */
 import type { Starts } from '../../src/api/rows/job-answers.ts';
 import { query } from '../api.ts';
 import { LATER_MS, useApi } from '../data.ts';
@@ -8,7 +8,7 @@ import { Card } from './card.tsx';
 import { axisOf, useWidth } from './score.tsx';
 
 const HEIGHT = 92;
-/** On either side of now: a minute each, of an hour. On a phone they would be hairs. */
+/** Bars on each side of now. Narrow screens get fewer, so that they remain visible. */
 const BARS = 60;
 const BARS_NARROW = 30;
 const NARROW = 500;
@@ -27,7 +27,7 @@ export function StartsCard({ zone, span: fallback, hasPast }: StartsCardProps) {
     `/v1/starts${query({ ...askedRange(span, hasPast, Date.now(), width < NARROW ? BARS_NARROW : BARS) })}`,
     LATER_MS,
   ).data?.body;
-  // Under the score, so that a bar stands below its marks.
+  // Uses the same axis as the timeline above, so that the two line up.
   const axis = axisOf(width, true, hasPast ? nowMs - span.ms : nowMs, nowMs + span.ms);
   const { from = '', step_ms: stepMs = 1, counts = [] } = starts ?? {};
   const fromMs = Date.parse(from);

@@ -1,4 +1,4 @@
-/** A run from due to ended on one axis of time: what waited, and for how long each attempt ran where. */
+/** A waterfall chart of a run's waits and attempts. */
 
 import type { CSSProperties } from 'react';
 import type { WholeRun } from '../../src/api/rows/run-answers.ts';
@@ -12,7 +12,7 @@ interface StepsProps {
   readonly onShow: (execution: string) => void;
 }
 
-/** Of a run on thousands of nodes. */
+/** A run may have thousands of executions. */
 const SHOWN_MAX = 50;
 
 export function Steps({ run, zone, shown, onShow }: StepsProps) {

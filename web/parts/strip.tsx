@@ -1,4 +1,4 @@
-/** The last outcomes of a job in a row of narrow marks, which are far enough apart to be told by their height as well. */
+/** A job's recent outcomes as narrow bars, which differ in height as well as colour. */
 import type { ScoreLine } from '../../src/api/rows/job-answers.ts';
 import { type Note, notesOf } from '../notes.ts';
 import type { Kind } from '../outcome.ts';

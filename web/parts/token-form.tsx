@@ -1,4 +1,4 @@
-/** Signs somebody in: asks for a token, which this browser keeps. */
+/** The sign-in form. */
 import { useState } from 'react';
 import type { Refusal } from '../api.ts';
 import { keepToken, tokenHere } from '../sign-in.ts';
@@ -38,14 +38,14 @@ export function TokenForm({ refusal }: { readonly refusal: Refusal }) {
   );
 }
 
-/** The server adds what programs should do. */
+/** Strips the advice that the server adds for API clients. */
 function whyRefused({ message }: Refusal): string {
   return message.includes('got another one')
     ? 'this token is not the right one'
     : message.replace(/: an admin .*$/s, '');
 }
 
-/** People also paste the whole header, or the token with the quotes around it. */
+/** Also accepts a pasted `Authorization` header or a quoted token. */
 function tokenIn(text: string): string {
   return text
     .trim()

@@ -1,4 +1,4 @@
-/** Messages about jobs that somebody has not received, with the reasons. Nothing where all have arrived. */
+/** Lists undelivered notifications with their errors. Hidden if there are none. */
 import { Link } from 'wouter';
 import type { Messages, WaitingMessage } from '../../src/api/rows/message-answers.ts';
 import { part } from '../api.ts';

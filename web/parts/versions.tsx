@@ -1,4 +1,4 @@
-/** How a job has changed, who did it, and the way back. */
+/** A job's version history, with the option to restore a version. */
 import { useState } from 'react';
 import type { Version } from '../../src/api/rows/audit-answers.ts';
 import { part, query } from '../api.ts';
@@ -17,7 +17,7 @@ interface VersionsProps {
   readonly zone: string;
 }
 
-/** Nothing for a job that was never changed. */
+/** Renders nothing for a job that has never changed. */
 export function Versions({ job, zone }: VersionsProps) {
   const path = `/v1/jobs/${part(job)}/versions`;
   const versions = useApi<readonly Version[]>(path).data?.body ?? [];
@@ -28,7 +28,7 @@ export function Versions({ job, zone }: VersionsProps) {
   const current = versions.find((version) => version.current);
   const restore = ({ version, at }: Version) => {
     setAsked(undefined);
-    // Refused if somebody has changed the job since the difference was shown.
+    // The server rejects the restore if the job has changed since the diff was shown.
     const headers = current === undefined ? { 'If-None-Match': '*' } : { 'If-Match': `"${current.version}"` };
     orders.mutate([{ method: 'POST', path: `${path}/${version}/restore`, headers }], {
       onSuccess: () => say(`${job} is as of ${clockAndZone(at, zone)} again.`),
@@ -93,7 +93,7 @@ export function Versions({ job, zone }: VersionsProps) {
 
 interface RestoreProps extends VersionsProps {
   readonly version: Version;
-  /** Undefined: the job was deleted. */
+  /** Undefined if the job was deleted. */
   readonly current: Version | undefined;
   readonly onYes: () => void;
   readonly onNo: () => void;
@@ -102,7 +102,7 @@ interface RestoreProps extends VersionsProps {
 function Restore({ job, zone, version, current, onYes, onNo }: RestoreProps) {
   const path = `/v1/jobs/${part(job)}/versions/${version.version}${query({ from: current?.version })}`;
   const found = useApi<Version>(path, false);
-  // While another one is on its way, the answer before is at hand.
+  // Ignore the previous response, which is kept while the next one loads.
   const changes = found.data?.path === path ? found.data.body.changes : undefined;
   return (
     <Dialog

@@ -1,4 +1,4 @@
-/** A job in words, and its definition as a put takes it. */
+/** Summarises what a job runs and how, and shows its full definition. */
 
 import type { Job } from '../../src/api/rows/job-answers.ts';
 import { kindOf } from '../../src/jobs/options/executor-kinds.ts';
@@ -25,7 +25,7 @@ export function WhatItDoes({ job }: { readonly job: Job }) {
   );
 }
 
-/** What the executor cannot do without, such as `GET https://example.org/`. */
+/** Joins the executor's required options, as in `GET https://example.org/`. */
 function doingOf(executor: string, config: Readonly<Record<string, unknown>>): string {
   const { options = {}, task = '' } = kindOf(executor) ?? {};
   const needed = Object.keys(options).filter((name) => name !== task && options[name]?.isNeeded === true);

@@ -1,4 +1,4 @@
-/** Who is signed in, what that allows, and the way out. */
+/** The user menu: name, permissions and sign-out. */
 import type { Role } from '../../src/jobs/role.ts';
 import { useRights } from '../rights.ts';
 import { keepToken, tokenHere } from '../sign-in.ts';
@@ -16,7 +16,7 @@ const MAY: Readonly<Record<Role, string>> = {
 export function Who() {
   const { caller } = useRights();
   const isSignedIn = tokenHere() !== null;
-  // On a node that asks for no token there is nobody to name.
+  // There is no user to show if the node does not require authentication.
   if (caller === undefined || (!isSignedIn && caller.name === '')) return null;
   const { name, role, expires_at: until } = caller;
   const limits = [

@@ -1,4 +1,4 @@
-/** What starts a job, and what keeps it from running now, in the server's words. */
+/** Shows the server's explanation of what triggers a job and why it is not running. */
 import type { Why } from '../../src/api/rows/job-answers.ts';
 import { part } from '../api.ts';
 import { useApi } from '../data.ts';
