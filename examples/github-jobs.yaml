@@ -1,4 +1,4 @@
-# A workflow for GitHub Actions, on a runner that has `carillon` and reaches a server: copy it to .github/workflows/jobs.yaml.
+# A GitHub Actions workflow. Copy it to .github/workflows/jobs.yaml. The runner needs `carillon` and access to a server.
 on:
   pull_request: { paths: ["jobs/**"] }
   push: { branches: [main], paths: ["jobs/**"] }
@@ -11,7 +11,7 @@ jobs:
     env: { CARILLON_TOKEN: "${{ secrets.CARILLON_VIEWER }}" }
     steps:
       - uses: actions/checkout@v4
-      - run: carillon plan -f jobs || [ $? = 1 ] # 1: there are changes
+      - run: carillon plan -f jobs || [ $? = 1 ] # status 1 means that there are changes
   apply:
     if: github.event_name == 'push'
     runs-on: self-hosted

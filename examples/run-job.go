@@ -1,4 +1,4 @@
-// Stores a job, runs it, prints its output and ends with its exit code:
+// Creates a job, runs it, prints its output and exits with its exit code:
 //
 //	go build run-job.go
 //	CARILLON_URL=http://127.0.0.1:8080 ./run-job 'make report'
@@ -41,7 +41,7 @@ func main() {
 	read(call("POST", "/v1/jobs/example-go/run?wait=false", nil), &begun)
 	path := "/v1/runs/" + begun.Run.ID
 	last := run{State: "running"}
-	// Each call waits for a part of the time, so that a proxy or a dead server cannot hold it up for long.
+	// Keep each long poll short, so that a proxy or a dead server cannot block it for long.
 	for last.State == "pending" || last.State == "running" {
 		last = run{}
 		read(call("GET", path+"?wait=20s", nil), &last)
@@ -57,8 +57,8 @@ func main() {
 	}
 }
 
-// call returns the answer. While a server restarts or the cluster elects a leader, it repeats the request. All repeats
-// have one Idempotency-Key, so nothing is done twice.
+// call returns the response body. It retries during a server restart or a leader election, always with the same
+// Idempotency-Key, so the request takes effect only once.
 func call(method, path string, body any) []byte {
 	var data []byte
 	if body != nil {

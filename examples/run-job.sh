@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Stores a job, runs it, prints its output and ends with its exit code. It needs curl (7.71 or later) and jq:
+# Creates a job, runs it, prints its output and exits with its exit code. Requires curl (7.71 or later) and jq:
 #
 #   CARILLON_URL=http://127.0.0.1:8080 ./run-job.sh 'make report'
 set -euo pipefail
@@ -9,8 +9,8 @@ command=${1:-date; uptime}
 answer=$(mktemp)
 trap 'rm -f "$answer"' EXIT
 
-# Leaves the answer in $answer. While a server restarts or the cluster elects a leader, curl repeats the call, with one
-# Idempotency-Key, so that nothing is done twice.
+# Writes the response to $answer. curl retries during a server restart or a leader election, always with the same
+# Idempotency-Key, so the request takes effect only once.
 call() {
   local status
   status=$(curl --silent --show-error --output "$answer" --write-out '%{http_code}' --max-time 30 \
@@ -27,7 +27,7 @@ call POST /v1/jobs --data "$(jq --null-input --arg command "$command" \
 call POST '/v1/jobs/example-sh/run?wait=false'
 run=$(jq --raw-output '.run.id' "$answer")
 
-# Each call waits for a part of the time, so that a proxy or a dead server cannot hold it up for long.
+# Keep each long poll short, so that a proxy or a dead server cannot block it for long.
 state=running
 while [ "$state" = pending ] || [ "$state" = running ]; do
   call GET "/v1/runs/$run?wait=20s"

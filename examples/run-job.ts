@@ -1,9 +1,9 @@
 /**
- * Stores a job, runs it, prints its output and ends with its exit code:
+ * Creates a job, runs it, prints its output and exits with its exit code:
  *
  *   CARILLON_URL=http://127.0.0.1:8080 node run-job.ts 'make report'
  *
- * nats:// addresses work too. The client goes on where it was if the server restarts meanwhile.
+ * nats:// addresses work too. If the server restarts, the client resumes where it left off.
  */
 import { connect } from 'carillon';
 

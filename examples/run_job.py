@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Stores a job, runs it, prints its output and ends with its exit code:
+"""Creates a job, runs it, prints its output and exits with its exit code:
 
     CARILLON_URL=http://127.0.0.1:8080 python3 run_job.py 'make report'
 """
@@ -19,9 +19,9 @@ PATIENCE_SECONDS = 60
 
 
 def call(method, path, body=None):
-    """Returns the answer as bytes. While a server restarts or the cluster elects a leader, the call is repeated.
+    """Returns the response body as bytes, retrying during a server restart or a leader election.
 
-    All repeats have one Idempotency-Key, so nothing is done twice.
+    All retries use the same Idempotency-Key, so the request takes effect only once.
     """
     headers = {"Idempotency-Key": str(uuid.uuid4())}
     if TOKEN:
@@ -52,7 +52,7 @@ def main():
     begun = json.loads(call("POST", "/v1/jobs/example-py/run?wait=false"))
     path = f"/v1/runs/{begun['run']['id']}"
     run = {"state": "running"}
-    # Each call waits for a part of the time, so that a proxy or a dead server cannot hold it up for long.
+    # Keep each long poll short, so that a proxy or a dead server cannot block it for long.
     while run["state"] in ("pending", "running"):
         run = json.loads(call("GET", f"{path}?wait=20s"))
     sys.stdout.buffer.write(call("GET", f"{path}/logs"))

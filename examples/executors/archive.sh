@@ -1,5 +1,5 @@
 #!/bin/sh
-# Packs a directory. Carillon starts it as archive.json says. Needs jq.
+# A custom executor that archives a directory, declared in archive.json. Requires jq.
 set -eu
 
 start=$(cat)
@@ -9,18 +9,18 @@ directory=$(option directory)
 archive=$(option archive)
 part="$archive.part"
 
-# A stopped run gets TERM, tar too: nothing half done stays.
+# Cancelling a run sends SIGTERM to this script and to tar. Remove the partial archive.
 trap 'rm -f "$part"' EXIT
 trap 'exit 1' TERM
 
-# The shell makes the file: tar leaves that to gzip, which may come after the clean-up.
+# Let the shell create the file. tar would leave that to gzip, which might do it after the cleanup.
 case $(option compression) in
   gzip) tar -czf - -C "$directory" . >"$part" ;;
   none) tar -cf - -C "$directory" . >"$part" ;;
 esac
 mv "$part" "$archive"
 
-# Lines that are no messages are output.
+# Lines that are not protocol messages become the run's output.
 ls -l "$archive"
 jq -nc --arg file "$archive" --argjson bytes "$(wc -c < "$archive")" \
   '{type: "result", value: {file: $file, bytes: $bytes}}'

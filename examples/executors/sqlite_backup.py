@@ -1,4 +1,4 @@
-"""Copies an SQLite database. Carillon starts it as sqlite-backup.json says."""
+"""A custom executor that backs up an SQLite database, declared in sqlite-backup.json."""
 
 import json
 import pathlib
@@ -22,7 +22,7 @@ def backup(database, directory, keep, name):
         say(type="progress", percent=100 * (total - left) / max(total, 1))
 
     try:
-        # Read only, so that a wrong name makes no new database.
+        # Open read-only, so that a wrong path does not create a new database.
         source = sqlite3.connect(f"{pathlib.Path(database).resolve().as_uri()}?mode=ro", uri=True)
         copy = sqlite3.connect(part)
         source.backup(copy, pages=PAGES, progress=progress)
@@ -39,9 +39,9 @@ def backup(database, directory, keep, name):
 
 def main():
     start = json.loads(sys.stdin.readline())
-    # A stopped run gets TERM: leave by way of `finally`.
+    # Cancelling a run sends SIGTERM. Exit normally, so that `finally` removes the partial copy.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    # The same for each attempt of the run, so that a retry replaces the copy.
+    # All attempts of a run use the same name, so that a retry replaces the copy.
     name = (start["scheduled_at"] or start["run"]).replace(":", "")
     try:
         say(type="result", value=backup(**start["options"], name=name))

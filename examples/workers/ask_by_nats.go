@@ -1,4 +1,4 @@
-// Lets the workers of a program ask by NATS. Built together with the program:
+// Makes workers use NATS instead of HTTP. Build it together with your program:
 //
 //	go mod init worker && go get github.com/nats-io/nats.go
 //	go build -o resize resize.go worker.go ask_by_nats.go
@@ -36,7 +36,7 @@ func askByNats(call []byte, timeout time.Duration) (status int, answer []byte, e
 	if err != nil {
 		return 0, nil, err
 	}
-	// A success has no code.
+	// A successful response has no error code.
 	status, _ = strconv.Atoi(reply.Header.Get("Nats-Service-Error-Code"))
 	return status, reply.Data, nil
 }

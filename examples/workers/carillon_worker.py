@@ -1,4 +1,4 @@
-"""Makes a Python program do the work of a job of Carillon. To be copied; resize.py beside it uses it."""
+"""A Carillon worker library for Python. Copy this file into your project; resize.py shows how to use it."""
 
 import collections
 import http.client
@@ -14,20 +14,20 @@ import urllib.request
 
 URL = os.environ.get("CARILLON_URL", "http://127.0.0.1:8080").rstrip("/")
 TOKEN = os.environ.get("CARILLON_TOKEN", "")
-# A server refuses a call of more than 1 MiB, and keeps results of 64 KiB.
+# Servers reject requests over 1 MiB and keep results of up to 64 KiB.
 OUTPUT_MAX = 100_000
 RESULT_MAX = 65_536
-# An answer that comes later than so many further attempts holds no longer.
+# Started attempts to remember for deduplication. A response delayed by this many attempts has expired.
 KNOWN_MAX = 10_000
-# For output that is told together.
+# How long output is buffered before it is sent.
 TOGETHER_SECONDS = 0.5
 ANSWER_SECONDS = 15
-# The same while an attempt must end if the answers stay away: there is time left to ask another server.
+# Shorter timeout while a leased attempt is running, to leave time to try another server.
 ANSWER_SECONDS_ANXIOUS = 3.5
 
 
 class Failure(Exception):
-    """Why the work has failed. `retry`: False if no other attempt helps, "5m" if one does in five minutes."""
+    """Fails an attempt. Set `retry` to False to prevent retries, or to a delay such as "5m"."""
 
     def __init__(self, reason, retry=None):
         super().__init__(reason)
@@ -35,7 +35,7 @@ class Failure(Exception):
 
 
 class Run:
-    """An attempt that this program has."""
+    """An attempt assigned to this worker."""
 
     def __init__(self, task, lock):
         self.task = task
@@ -68,7 +68,7 @@ def ask_by_http(body, timeout):
 
 
 def refused(status, text):
-    """A failure that may pass. Where each further call would be refused too, the program ends."""
+    """Returns an OSError for a transient failure, and exits the process on a permanent one."""
     if status == 429 or status >= 500:
         return OSError(text)
     print(text, file=sys.stderr)
@@ -76,7 +76,7 @@ def refused(status, text):
 
 
 def told(result, run):
-    """The work is done, and must not be done again since its result cannot be told."""
+    """Drops a result that cannot be sent, rather than fail the attempt and have the work repeated."""
     try:
         if len(json.dumps(result, allow_nan=False)) <= RESULT_MAX:
             return result
@@ -87,7 +87,7 @@ def told(result, run):
 
 
 class Worker:
-    """`ask` sends a call and returns the answer, or raises OSError if there is none within the timeout, in seconds."""
+    """A worker for a job. `ask(body, timeout_seconds)` sends a request and returns the response or raises OSError."""
 
     def __init__(self, job, work, slots=1, ask=ask_by_http):
         self.work = work
@@ -109,7 +109,7 @@ class Worker:
         self.say("0s")
 
     def tell(self):
-        """Makes one call after another, so that no end of a run is there before its output."""
+        """Sends updates one at a time, so that a result never overtakes its output."""
         while True:
             if self.has_news.wait(TOGETHER_SECONDS) or any(run.news for run in list(self.runs.values())):
                 self.has_news.clear()
@@ -117,12 +117,12 @@ class Worker:
                     pass
 
     def leave(self, *_signal):
-        """Takes no more work, and ends once all that it has is done and told."""
+        """Stops accepting work. `serve` returns once all running attempts have finished and been acknowledged."""
         self.is_leaving = True
         threading.Thread(target=self.say, args=("0s",)).start()
 
     def say(self, wait, with_news=False):
-        """Tells which runs it has, with or without their news, and hears what to do. False: nobody has answered."""
+        """Reports the runs, optionally with their updates, and applies the response. Returns False on failure."""
         sent_at = time.monotonic()
         with self.lock:
             runs = [{"execution": execution} for execution in self.runs]
@@ -169,14 +169,14 @@ class Worker:
         self.silence.daemon = True
         self.silence.start()
         for task in answer["start"]:
-            # An answer may come twice.
+            # The same attempt may be delivered twice.
             if task["execution"] not in self.known:
                 self.known.append(task["execution"])
                 run = self.runs[task["execution"]] = Run(task, self.lock)
                 threading.Thread(target=self.do, args=(run,), daemon=True).start()
 
     def stop_again(self):
-        """No answer holds any more: others begin this anew by now, while a call may still wait."""
+        """Runs when the lease expires, even during a request, and stops the attempts that are retried elsewhere."""
         with self.lock:
             for run in self.runs.values():
                 if run.task["again"]:

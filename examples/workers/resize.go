@@ -1,4 +1,4 @@
-// Does the work of the job resize-go, until SIGTERM. Put the job first:
+// A worker for the job resize-go; it runs until SIGTERM. Create the job first:
 //
 //	carillon job put --name resize-go --schedule @manually --executor worker
 //	go build -o resize resize.go worker.go

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Does the work of the job resize-py, until SIGTERM. Put the job first:
+"""A worker for the job resize-py; it runs until SIGTERM. Create the job first:
 
     carillon job put --name resize-py --schedule @manually --executor worker
     CARILLON_URL=http://127.0.0.1:8080 python3 resize.py
@@ -11,7 +11,7 @@ from carillon_worker import Failure, Worker
 
 
 def resize(image, run):
-    """The work itself. What it returns is the result of the run."""
+    """Handles one attempt. The return value becomes the run's result."""
     run.log(f"resizes {image['name']}")
     if image["width"] <= 0:
         raise Failure("an image has a width", retry=False)

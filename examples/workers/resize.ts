@@ -1,5 +1,5 @@
 /**
- * Does the work of the job resize-ts, until SIGTERM. Put the job first. Node runs TypeScript from 22.18 on:
+ * A worker for the job resize-ts; it runs until SIGTERM. Create the job first. Needs Node.js 22.18 or later:
  *
  *   carillon job put --name resize-ts --schedule @manually --executor worker
  *   CARILLON_URL=http://127.0.0.1:8080 node resize.ts

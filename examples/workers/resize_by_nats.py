@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Does the same as resize.py, and asks by NATS. Needs the package nats-py. Put the job first:
+"""The same worker as resize.py, but over NATS. Requires the nats-py package. Create the job first:
 
     carillon job put --name resize-py --schedule @manually --executor worker
     NATS_URL=nats://127.0.0.1:4222 CARILLON_CLUSTER=dev python3 resize_by_nats.py

@@ -1,4 +1,4 @@
-// Makes a Go program do the work of a job of Carillon. To be copied; resize.go beside it uses it.
+// A Carillon worker library for Go. Copy this file into your project; resize.go shows how to use it.
 package main
 
 import (
@@ -18,16 +18,16 @@ import (
 const (
 	outputMax = 100_000
 	resultMax = 65_536
-	// An answer that comes later than so many further attempts holds no longer.
+	// Started attempts to remember for deduplication. A response delayed by this many attempts has expired.
 	knownMax = 10_000
-	// For output that is told together.
+	// How long output is buffered before it is sent.
 	together      = 500 * time.Millisecond
 	answerTimeout = 15 * time.Second
-	// The same while an attempt must end if the answers stay away: there is time left to ask another server.
+	// Shorter timeout while a leased attempt is running, to leave time to try another server.
 	answerTimeoutAnxious = 3500 * time.Millisecond
 )
 
-// Failure says why the work has failed. Retry is false if no other attempt helps, "5m" if one does in five minutes.
+// Failure fails an attempt. Set Retry to false to prevent retries, or to a delay such as "5m".
 type Failure struct {
 	Reason string
 	Retry  any
@@ -35,7 +35,7 @@ type Failure struct {
 
 func (failure Failure) Error() string { return failure.Reason }
 
-// Run is an attempt that this program has.
+// Run is an attempt assigned to this worker.
 type Run struct {
 	worker  *Worker
 	stop    context.CancelFunc
@@ -43,7 +43,7 @@ type Run struct {
 	news    said
 }
 
-// said is what the next call tells of a run.
+// said is the update that the next request reports for a run.
 type said struct {
 	Execution string    `json:"execution"`
 	Output    string    `json:"output,omitempty"`
@@ -59,10 +59,10 @@ type progress struct {
 	Text    string `json:"text"`
 }
 
-// Execution is the id of the attempt.
+// Execution returns the attempt's id.
 func (run *Run) Execution() string { return run.news.Execution }
 
-// Log adds a line to the output of the run.
+// Log appends a line to the run's output.
 func (run *Run) Log(text string) {
 	run.worker.lock.Lock()
 	defer run.worker.lock.Unlock()
@@ -70,7 +70,7 @@ func (run *Run) Log(text string) {
 	run.worker.tellLater()
 }
 
-// print keeps the end of what no call has told yet: a server refuses one of more than 1 MiB.
+// print buffers output, keeping only its tail because servers reject requests over 1 MiB.
 func (run *Run) print(text string) {
 	run.news.Output += text
 	if extra := len(run.news.Output) - outputMax; extra > 0 {
@@ -78,7 +78,7 @@ func (run *Run) print(text string) {
 	}
 }
 
-// Progress says how far the work is, from 0 to 100, and what it is busy with.
+// Progress reports progress from 0 to 100, with a description.
 func (run *Run) Progress(percent int, text string) {
 	run.worker.lock.Lock()
 	defer run.worker.lock.Unlock()
@@ -86,7 +86,7 @@ func (run *Run) Progress(percent int, text string) {
 	run.worker.tellLater()
 }
 
-// Work does what a run is for. What it returns is the result of the run.
+// Work handles one attempt. Its return value becomes the run's result.
 type Work func(ctx context.Context, input json.RawMessage, run *Run) (any, error)
 
 type Worker struct {
@@ -99,10 +99,10 @@ type Worker struct {
 	known   map[string]bool
 	begun   []string
 	silence *time.Timer
-	// Nil: all output is told.
+	// Timer that sends buffered output; nil if there is none.
 	later     *time.Timer
 	isLeaving bool
-	// Wakes the one that tells.
+	// Wakes the goroutine that sends updates.
 	hasNews chan struct{}
 }
 
@@ -134,14 +134,14 @@ func (worker *Worker) tellSoon() {
 	}
 }
 
-// tellLater tells what runs print with what follows in a moment: each line in a call of its own would be too many.
+// tellLater schedules an update after a short delay, so that output lines are batched.
 func (worker *Worker) tellLater() {
 	if worker.later == nil {
 		worker.later = time.AfterFunc(together, worker.tellSoon)
 	}
 }
 
-// tell makes one call after another, so that no end of a run is there before its output.
+// tell sends updates one at a time, so that a result never overtakes its output.
 func (worker *Worker) tell() {
 	for range worker.hasNews {
 		for isTold := false; !isTold; {
@@ -156,7 +156,7 @@ func (worker *Worker) isOver() bool {
 	return worker.isLeaving && len(worker.runs) == 0
 }
 
-// Leave takes no more work. Serve returns once all that the worker has is done and told.
+// Leave stops accepting work. Serve returns once all running attempts have finished and been acknowledged.
 func (worker *Worker) Leave() {
 	worker.lock.Lock()
 	worker.isLeaving = true
@@ -164,7 +164,7 @@ func (worker *Worker) Leave() {
 	worker.say("0s", false)
 }
 
-// say tells which runs the worker has, with or without their news, and hears what to do. It is false if nobody has answered.
+// say reports the worker's runs, optionally with their updates, and applies the response. It returns false on failure.
 func (worker *Worker) say(wait string, withNews bool) bool {
 	worker.lock.Lock()
 	sentAt := time.Now()
@@ -229,7 +229,7 @@ func (worker *Worker) say(wait string, withNews bool) bool {
 	return false
 }
 
-// stopAgain ends what others begin anew by now: no answer holds any more, while a call may still wait.
+// stopAgain runs when the lease expires, even during a request, and cancels the attempts that are retried elsewhere.
 func (worker *Worker) stopAgain() {
 	worker.lock.Lock()
 	defer worker.lock.Unlock()
@@ -258,7 +258,7 @@ func (worker *Worker) hear(heard answer, validUntil time.Time) {
 	}
 	worker.silence = time.AfterFunc(time.Until(validUntil), worker.stopAgain)
 	for _, task := range heard.Start {
-		// An answer may come twice.
+		// The same attempt may be delivered twice.
 		if worker.known[task.Execution] {
 			continue
 		}
@@ -278,7 +278,7 @@ func (worker *Worker) hear(heard answer, validUntil time.Time) {
 func (worker *Worker) do(ctx context.Context, input json.RawMessage, run *Run) {
 	result, err := worker.work(ctx, input, run)
 	worker.lock.Lock()
-	// The work is done, and must not be done again since its result cannot be told.
+	// Drop a result that cannot be sent, rather than fail the attempt and have the work repeated.
 	data, broken := json.Marshal(result)
 	if broken == nil && len(data) > resultMax {
 		broken = fmt.Errorf("it has %d bytes", len(data))
@@ -298,7 +298,7 @@ func (worker *Worker) do(ctx context.Context, input json.RawMessage, run *Run) {
 	worker.tellSoon()
 }
 
-// Ask sends a call of a worker, and gives the answer and its status. ask_by_nats.go replaces it.
+// Ask sends a worker request and returns the response status and body. ask_by_nats.go replaces it.
 var Ask = askByHTTP
 
 func ask(call any, timeout time.Duration) (heard answer, err error) {
@@ -314,7 +314,7 @@ func ask(call any, timeout time.Duration) (heard answer, err error) {
 		return heard, fmt.Errorf("%s", text)
 	}
 	if status >= 300 {
-		// Each further call would be refused too.
+		// A permanent error: retrying would not help.
 		fmt.Fprintf(os.Stderr, "%s\n", text)
 		os.Exit(1)
 	}
@@ -347,7 +347,7 @@ func variable(name, standard string) string {
 	return standard
 }
 
-// NewWorker makes one that does the work of a job, so many attempts at a time.
+// NewWorker returns a worker for a job. It runs up to slots attempts concurrently.
 func NewWorker(job string, slots int, work Work) *Worker {
 	id := make([]byte, 16)
 	rand.Read(id)

@@ -1,44 +1,44 @@
-/** A client of the API with one way to call, over HTTP or over NATS, and what its replies say. */
+/** The client interface that both transports implement, and helpers that turn responses into values and errors. */
 import type { OperationName } from '../api/operation-table.ts';
 import { CodedError, type ErrorCode, type Fault, messageOf } from '../base/errors.ts';
 import { readStaleness, type Staleness, stalenessWarning } from '../jobs/staleness.ts';
 import { withoutSecrets, withWhere } from './shown-address.ts';
 
-/** Where a client asks, and the names by which messages advise its user to ask elsewhere. */
+/** The server address, and the option names that error messages suggest changing. */
 export interface Target {
   readonly url: string;
   readonly names: OptionNames;
 }
 
-/** Flags on the command line, options in a program. */
+/** Flag names for the CLI, option names for the library. */
 export interface OptionNames {
   readonly url: string;
   readonly cluster: string;
   readonly natsCreds: string;
-  /** A whole sentence: how the token is given. */
+  /** A full sentence that explains how to supply the token. */
   readonly token: string;
 }
 
 export interface ClientOptions extends Target {
-  /** For nats:// only. Default: the only one that answers there. */
+  /** For nats:// only. Default: the only cluster that responds. */
   readonly cluster?: string | undefined;
   readonly token?: string | undefined;
   readonly natsCreds?: Uint8Array | undefined;
-  /** For people who wait, a line at a time. */
+  /** Receives progress messages for the user, one line at a time. */
   readonly note?: ((text: string) => void) | undefined;
   /** Called for each response from a server that has no leader or lags. */
   readonly onStale?: (staleness: Staleness) => void;
-  /** Default: none. Servers know the command line by that, and leave out of its answers the fields that say nothing. */
+  /** Default: none. Servers treat a client without one as the CLI, and omit empty fields from their responses. */
   readonly userAgent?: string;
-  /** How the client names itself, for people who ask who did what. */
+  /** The client's name, recorded as the author of its changes. */
   readonly caller?: string | undefined;
 }
 
 export const CALL_TIMEOUT_MS = 30_000;
-/** How long servers wait for the end of a run unless they are told. */
+/** How long servers wait for a run to finish by default. */
 export const RUN_TIMEOUT = '60m';
 
-/** `ready`: by HTTP the text of `/readyz?verbose`, which needs no token; by NATS the same as `health`. */
+/** `ready` fetches `/readyz?verbose` over HTTP, which needs no token. Over NATS it is the same as `health`. */
 export type ClientOperation = OperationName | 'ready';
 
 export interface ClientCall {
@@ -46,50 +46,48 @@ export interface ClientCall {
   readonly name?: string;
   readonly id?: string;
   readonly query?: Readonly<Record<string, string>>;
-  /** Of `put`. */
   readonly body?: string;
-  /** Of `put`: the version that the job must still have, as `"7"`; '' for any. */
+  /** For `put`: the version that the job must still have, such as `"7"`. An empty string matches any version. */
   readonly ifMatch?: string | undefined;
-  /** A repeat under the same one does nothing twice. Default: one of its own. */
+  /** Idempotency key: a retry with the same id has no further effect. Default: a random id. */
   readonly requestId?: string;
-  /** How long the answer may take, ms. Default 30 s. */
+  /** Default: 30 s. */
   readonly timeoutMs?: number;
 }
 
 export interface ClientReply {
   readonly status: number;
   readonly header: (name: string) => string | undefined;
-  /** As it came: numbers beyond 2^53 are exact only here. */
+  /** The raw body. Numbers above 2^53 lose precision when it is parsed. */
   readonly text: string;
 }
 
-/** Throws for an answer that says no. `subject`: for warnings, the thing that they are about. */
+/** Sends a request and throws on an error response. `subject` is what any warnings refer to. */
 export type Ask = (call: ClientCall, subject?: string) => Promise<ClientReply>;
 
-/** One of those that an operation tells little by little. */
+/** One event of a streaming operation. */
 export interface ClientEvent {
-  /** Where to go on after it; '' as after the one before. */
+  /** The position to resume from after this event; empty if unchanged. */
   readonly id: string;
-  /** JSON, as it came. */
+  /** Raw JSON. */
   readonly text: string;
 }
 
-/** Servers show that they are there more often. */
+/** Idle timeout of an event stream. Servers send keep-alives more often than this. */
 export const EVENTS_SILENCE_MS = 15_000;
-/** Between two parts of a file. */
+/** Idle timeout of a download. */
 export const FILE_SILENCE_MS = 60_000;
 
 export interface Client extends Target {
-  /** Throws where no answer came; an answer that says no is a reply. */
+  /** Throws if no response arrives. An error response is returned like any other. */
   call(call: ClientCall): Promise<ClientReply>;
-  /** Throws for an answer that says no, too. It ends early where the server stops. */
+  /** Also throws on an error response. The stream ends early if the server stops. */
   events(call: ClientCall): AsyncGenerator<ClientEvent>;
-  /** Throws for an answer that says no, and, from the bytes, where the file ends before its end. */
+  /** Throws on an error response. Iterating over the bytes throws if the file is truncated. */
   download(call: ClientCall): Promise<ClientFile>;
   close(): Promise<void>;
 }
 
-/** An operation's answer that is a file. */
 export interface ClientFile extends Pick<ClientReply, 'header'> {
   readonly bytes: AsyncIterable<Uint8Array>;
 }
@@ -100,14 +98,14 @@ export interface Problem {
   readonly errors?: readonly Fault[] | undefined;
 }
 
-/** Throws for an answer that says no, with all that it says. `where` belongs behind the commands that it advises. */
+/** Throws for an error response. `where` holds connection flags to append to the commands that it suggests. */
 export function accepted(reply: ClientReply, target: Target, where = ''): ClientReply {
   if (reply.status < 300) return reply;
   const { code = CODES.get(reply.status), detail = foreign(reply, target), errors } = readProblem(reply.text);
   throw failureOf({ code, detail: reply.status === 401 ? `${detail}\n${target.names.token}` : detail, errors }, where);
 }
 
-/** The warnings of a successful request, without that of a stale read, which goes to `onStale`. Headers are ASCII, so they are escaped. */
+/** Returns a response's percent-decoded warnings, except for the stale-read warning, which goes to `onStale`. */
 export function warningOf({ header }: ClientReply): string | undefined {
   const staleness = readStaleness(header);
   const stale = staleness && stalenessWarning(staleness);
@@ -118,7 +116,7 @@ export function warningOf({ header }: ClientReply): string | undefined {
   try {
     return warning && decodeURIComponent(warning);
   } catch {
-    // A percent sign of its own: shown as it came.
+    // Not valid percent-encoding, so show it unchanged.
     return warning;
   }
 }
@@ -128,9 +126,9 @@ export function reportStaleness({ onStale }: ClientOptions, header: ClientReply[
   if (staleness !== null) onStale?.(staleness);
 }
 
-/** All that a problem says. */
+/** Converts a problem response into an error that lists all its validation errors. */
 export function failureOf({ code = 'invalid', detail = '', errors = [] }: Problem, where: string): CodedError {
-  // The detail has the first one.
+  // `detail` already contains the first one.
   const others = errors.slice(1).map((fault) => `  ${faultText(fault)}`);
   return new CodedError(code, [withWhere(detail, where), ...others].join('\n'));
 }
@@ -140,7 +138,7 @@ export function faultText({ field, value, message, allowed }: Fault): string {
   return `${field}${shown}: ${message}; allowed: ${allowed}`;
 }
 
-/** Every refusal of ours has a detail. */
+/** Describes an error response without a `detail`, which cannot have come from Carillon. */
 function foreign({ status, header }: ClientReply, { url, names }: Target): string {
   const place = header('Location');
   if (status < 400 && place !== undefined)
@@ -148,19 +146,19 @@ function foreign({ status, header }: ClientReply, { url, names }: Target): strin
   return `${withoutSecrets(url)} answered ${status}, and not as Carillon does: is it another program? Set ${names.url}`;
 }
 
-/** Something between us and the server answers, and knows no codes. */
+/** Error codes for responses from a proxy, which carry only a status. */
 const CODES: ReadonlyMap<number, ErrorCode> = new Map([
   [401, 'unauthorized'],
   [429, 'overloaded'],
   [500, 'internal'],
-  // A proxy whose server has gone, perhaps with the call.
+  // The proxy lost its upstream server, possibly after forwarding the request.
   [502, 'outcome-unknown'],
   [503, 'no-leader'],
   [504, 'outcome-unknown'],
   [507, 'storage-low'],
 ]);
 
-/** Errors about one request: another one may fare better at once. */
+/** Errors caused by the request itself; a different request may succeed immediately. */
 const OF_ONE_REQUEST: ReadonlySet<ErrorCode> = new Set([
   'invalid',
   'forbidden',
@@ -180,7 +178,7 @@ function readProblem(text: string): Problem {
     const value: unknown = JSON.parse(text);
     return value !== null && typeof value === 'object' ? (value as Problem) : {};
   } catch {
-    // Something between us and the server answered in its own words.
+    // Not JSON, so probably a proxy's error page.
     return {};
   }
 }
@@ -202,12 +200,12 @@ function parseAny(reply: ClientReply, parse: Parse = JSON.parse): unknown {
     const value = parse(reply.text);
     if (value !== null && typeof value === 'object') return value;
   } catch {
-    // Said below: whoever answered is no Carillon.
+    // Reported below.
   }
   throw new CodedError('invalid', `the answer is not JSON (status ${reply.status}): is it a Carillon server?`);
 }
 
-/** The call never got there. One clear line: what, which address, what to try. */
+/** The error for a request that never reached the server: what failed, at which address, and what to try. */
 export function unreachable({ url, names }: Target, cause: unknown, timeoutMs: number): CodedError {
   const isDistrusted = DISTRUST.has((cause as NodeJS.ErrnoException).code ?? '');
   const advice = isDistrusted
@@ -217,7 +215,7 @@ export function unreachable({ url, names }: Target, cause: unknown, timeoutMs: n
   return new CodedError('no-leader', text, { cause });
 }
 
-/** The call has left, so what it asked for may have been done. */
+/** The error for a request that was sent but not answered, and so may have taken effect. */
 export function unanswered({ url }: Target, cause: unknown, timeoutMs: number): CodedError {
   const text = `${withoutSecrets(url)} was asked and did not answer: ${reasonOf(cause, timeoutMs)}`;
   return new CodedError('outcome-unknown', text, { cause });
@@ -230,7 +228,7 @@ function reasonOf(cause: unknown, timeoutMs: number): string {
   return words === undefined ? messageOf(cause) : `${words} (${code})`;
 }
 
-/** Nobody whom this machine trusts has signed the certificate of the server. */
+/** Error codes for a server certificate that no trusted CA has signed. */
 const DISTRUST: ReadonlySet<string> = new Set([
   'DEPTH_ZERO_SELF_SIGNED_CERT',
   'SELF_SIGNED_CERT_IN_CHAIN',

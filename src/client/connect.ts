@@ -1,5 +1,5 @@
 /**
- * Carillon for programs.
+ * The Carillon client library.
  *
  *   import { connect } from 'carillon';
  *
@@ -8,10 +8,9 @@
  *   const { state } = await carillon.run('report');
  *   await carillon.close();
  *
- *   connection.ts ──┬─► patience.ts (calls) ────┬─► http-client.ts ─► a server
- *   typed-call.ts   └─► unbroken.ts (events) ───┴─► nats-client.ts ─► NATS ─► any server
- *
- * The command line (`cli/`) uses the same parts. The types come from the table of operations, so a new operation needs nothing here.
+ * `connection.ts` retries requests (`patience.ts`) and resumes event streams (`unbroken.ts`) over either transport
+ * (`http-client.ts`, `nats-client.ts`). The CLI uses the same modules. Types are derived from the operations table
+ * (`typed-call.ts`), so a new operation needs no change here.
  */
 import { CodedError } from '../base/errors.ts';
 import { writeInstant } from '../jobs/instant.ts';
@@ -26,30 +25,30 @@ export type { Execution, ListedRun, Run, WholeRun } from '../api/rows/run-answer
 export type { ErrorCode } from '../base/errors.ts';
 export type { AnswerOf, BodyOf, CallName, CallOf, ItemOf, ListName } from './typed-call.ts';
 export type { Work, WorkContext, Worker, WorkOptions } from './worker.ts';
-/** Every failure that a program can act on. Its `code` says which one it is. */
+/** `CodedError` is thrown for every failure that an application can handle; its `code` identifies the failure. */
 export { CodedError, type Connection };
 
 export interface ConnectOptions {
-  /** The token of the API. */
+  /** The API token. */
   readonly token?: string | undefined;
-  /** For nats://, the name of the cluster. Default: to read or run jobs, the only one there; to change it, `dev`. */
+  /** For nats://, the cluster name. Default: `dev`; reading and running jobs also work on a sole other cluster. */
   readonly cluster?: string | undefined;
-  /** For nats://, the content of a credentials file. */
+  /** For nats://, the contents of a credentials file. */
   readonly natsCreds?: Uint8Array | undefined;
-  /** Names this program, such as `billing`: servers show it as `by` at the jobs, runs and pauses that it changes. */
+  /** This application's name, such as `billing`. It is shown as `by` on the jobs, runs and pauses it changes. */
   readonly caller?: string | undefined;
-  /** Receives lines for people: warnings of a server, and why a call waits. Default: Node prints the warnings. */
+  /** Receives server warnings and retry notices. By default, warnings go to `process.emitWarning`. */
   readonly note?: ((text: string) => void) | undefined;
 }
 
 /**
- * `url`: http://host:8080, https://…, or nats://host:4222. Rejects if no server answers there. From then on a server that does not
- * answer is waited for, up to half a minute.
+ * Connects to `url`: http://host:8080, https://… or nats://host:4222. Rejects if no server responds. Once connected,
+ * requests are retried for up to 30 seconds while the server is unavailable.
  */
 export async function connect(url: string | URL, options: ConnectOptions = {}): Promise<Connection> {
   const client = await openClient({
     ...options,
-    // As it stands in a file, with the end of the line.
+    // A token read from a file usually ends with a newline.
     token: options.token?.trim() || undefined,
     url: String(url).trim(),
     names: NAMES,
@@ -68,7 +67,7 @@ export async function connect(url: string | URL, options: ConnectOptions = {}): 
 const ANSWER_MS = 10_000;
 const STALE_WARNING_MS = 60_000;
 
-/** Warns at most once a minute: a program may read many times a second. */
+/** Warns at most once a minute, since an application may read many times a second. */
 function staleWarner(warn: (text: string) => void): (staleness: Staleness) => void {
   let nextMs = 0;
   return (staleness) => {

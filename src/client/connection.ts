@@ -22,13 +22,13 @@ import {
 import { unbroken } from './unbroken.ts';
 import { type Work, Worker, type WorkOptions } from './worker.ts';
 
-/** Most runs end within the first call. */
+/** Most runs finish within the first request. */
 const FIRST_WAIT = '5s';
 const RUN_TIMEOUT_MS = 3_600_000;
-/** For the way of the answer. */
+/** Extra time for the response to arrive. */
 const GRACE_MS = 15_000;
 
-/** All methods throw a `CodedError` if the answer is no, or if no server answers for half a minute. */
+/** A cluster connection. Methods throw a `CodedError` on an error response, or if no server responds for 30 s. */
 export class Connection {
   readonly #client: Client;
   readonly #note: (text: string) => void;
@@ -36,20 +36,20 @@ export class Connection {
   readonly #end = new AbortController();
   readonly #workers = new Set<Worker>();
 
-  /** Without a `note` Node prints the warnings of servers, unless it is told not to. */
+  /** Without `note`, server warnings go to `process.emitWarning`. */
   constructor(client: Client, note?: (text: string) => void) {
     this.#client = client;
     this.#note = note ?? (() => {});
     this.#warn = note ?? emitWarning;
   }
 
-  /** Any operation of the API, such as `call('why', { name: 'report', time: '03:00' })`. */
+  /** Calls any API operation, such as `call('why', { name: 'report', time: '03:00' })`. */
   async call<Name extends CallName>(operation: Name, call?: FlatCallOf<Name>): Promise<AnswerOf<Name>> {
     const { text } = await this.#ask(writeCall(operation, call, this.#warn));
     return JSON.parse(text) as AnswerOf<Name>;
   }
 
-  /** Each item of a list, however long it is, such as `each('run-list', { state: 'failed' })`. */
+  /** Iterates over a list, fetching pages as needed, such as `each('run-list', { state: 'failed' })`. */
   async *each<Name extends ListName>(operation: Name, call?: FlatCallOf<Name>): AsyncGenerator<ItemOf<Name>> {
     const written = writeCall(operation, call, this.#warn);
     const asking = { ask: this.#ask, warn: this.#note };
@@ -58,19 +58,19 @@ export class Connection {
     for await (const item of items) yield item as ItemOf<Name>;
   }
 
-  /** Stores a job, in place of one of the same name. */
+  /** Creates a job, or replaces the job with the same name. */
   put(job: BodyOf<'put'>): Promise<Job> {
     return this.call('put', { body: job });
   }
 
-  /** Runs a job and waits for the end. `given`: what this run gets in place of what its job says. */
+  /** Runs a job and waits for the run to finish. `given` overrides the job's settings for this run. */
   async run(job: string, given?: BodyOf<'run'>): Promise<EndedRun> {
     const call = { name: job, requestId: randomUUID(), ...(given === undefined ? {} : { body: given }) };
     const { ephemeral, run } = await this.call('run', { ...call, query: { timeout: FIRST_WAIT } });
     if (hasEnded(run)) return run;
     if (ephemeral) {
-      // All records go with such a job: only a call that is open at the end of the run is answered with it. The call is not repeated,
-      // since servers forget its id after ten minutes, and would begin another run.
+      // An ephemeral job's records are deleted with it, so only a request that is open when the run finishes gets the
+      // result. Do not retry: servers forget the request id after ten minutes, and would start another run.
       const query = { timeout: RUN_TIMEOUT };
       const last = writeCall('run', { ...call, query, timeoutMs: RUN_TIMEOUT_MS + GRACE_MS });
       const reply = await this.#client.call(last).catch(() => undefined);
@@ -80,14 +80,14 @@ export class Connection {
     return this.wait(run.id);
   }
 
-  /** Begins a run and gives its id, for `logs` and `wait`. */
+  /** Enqueues a run and returns its id, for use with `logs` and `wait`. */
   async start(job: string, given?: BodyOf<'run'>): Promise<string> {
     const body = given === undefined ? {} : { body: given };
     const { run } = await this.call('run', { name: job, ...body, query: { wait: false } });
     return run.id;
   }
 
-  /** Waits for the end of a run. After `timeoutMs` it throws `deadline`, and the run goes on. Default: no limit. */
+  /** Waits for a run to finish. Throws `deadline` after `timeoutMs` (default: no limit); the run continues. */
   async wait(run: string, timeoutMs = Number.POSITIVE_INFINITY): Promise<WholeRun> {
     const { run: last } = await lookUntilEnded({ ask: this.#ask }, run, timeoutMs);
     if (isFinished(last.state)) return last;
@@ -95,8 +95,8 @@ export class Connection {
   }
 
   /**
-   * Does the work of a job that has the executor `worker`, until `close` of what it gives. `work` is called for each attempt, and what
-   * it returns is the result.
+   * Starts a worker for a job whose executor is `worker`, and keeps it running until it is closed. `work` is called for
+   * each attempt, and its return value becomes the result.
    */
   work(job: string, work: Work, options: WorkOptions = {}): Worker {
     const call = async (body: BodyOf<'work'>, timeoutMs: number): Promise<AnswerOf<'work'>> => {
@@ -108,17 +108,23 @@ export class Connection {
     return worker;
   }
 
-  /** What a run prints, from its beginning until it has ended. */
+  /** Streams a run's output from the beginning until the run finishes. */
   logs(run: string, query: CallOf<'logs'>['query'] = {}): AsyncGenerator<AnswerOf<'logs'>> {
     return this.#follow('logs', { id: run, query: { follow: true, ...query } });
   }
 
-  /** What changes in the cluster, without an end. The first event, and the first after a break, says that all has changed. */
+  /**
+   * Streams cluster changes indefinitely. The first event, and the first after a reconnect, means that anything may
+   * have changed.
+   */
   events(query: CallOf<'events'>['query'] = {}): AsyncGenerator<AnswerOf<'events'>> {
     return this.#follow('events', { query });
   }
 
-  /** Calls that still wait are rejected; runs go on. Workers take no more, and are waited for until all that they have is done and told. */
+  /**
+   * Rejects pending requests; their runs continue. Workers stop accepting attempts, and are awaited until they have
+   * reported all results.
+   */
   async close(): Promise<void> {
     this.#end.abort();
     await Promise.allSettled([...this.#workers].map((worker) => worker.close()));
@@ -128,11 +134,12 @@ export class Connection {
   readonly #ask: Ask = (call) => {
     const ask: Ask = async (asked) => {
       const reply = await this.#client.call(asked);
-      // An unhealthy server says so with a status of 503.
+      // An unhealthy server returns its health report with status 503.
       const isHealth = asked.operation === 'health' && reply.text.startsWith('{"status":');
       if (!isHealth) accepted(reply, this.#client);
       const warning = warningOf(reply);
-      // The answer to a put has its warnings in the body; a field that is lost may be one that matters.
+      // A `put` response carries its warnings in the body. Warn of unknown fields anyway, since a dropped field may
+      // matter.
       const isTold = asked.operation !== 'put' || warning?.includes('unknown fields') === true;
       if (warning !== undefined && isTold) this.#warn(`${asked.operation}: ${warning}`);
       return reply;
@@ -142,12 +149,12 @@ export class Connection {
 
   async *#follow<Name extends 'logs' | 'events'>(operation: Name, call: CallOf<Name>): AsyncGenerator<AnswerOf<Name>> {
     const following = { client: this.#client, patience: this.#patience(), isSure: true };
-    // Over NATS a sign of life is an event.
+    // Skip keep-alives, which arrive as events over NATS.
     for await (const { text } of unbroken(following, writeCall(operation, call)))
       if (!text.startsWith('{"type":"waiting"')) yield JSON.parse(text) as AnswerOf<Name>;
   }
 
-  /** Each call has its own: one that failed an hour ago says nothing about this one. */
+  /** Each request gets its own retry budget, so that an earlier failure does not count against it. */
   #patience(): Patience {
     return new Patience({ note: this.#note, signal: this.#end.signal, isAnswered: true });
   }

@@ -20,10 +20,10 @@ import {
 } from './client.ts';
 import { ROUTES } from './routes.ts';
 
-/** Over `node:http` rather than `fetch`, whose five minutes for an answer are too few for a run. */
+/** The HTTP transport. It avoids `fetch`, whose five-minute response timeout is too short for a run. */
 export function openHttpClient(options: ClientOptions): Client {
   const base = parseUrl(options.url);
-  // Clients of Dkron are given the address with its /v1.
+  // Accept addresses that end in /v1, as Dkron clients are configured.
   const prefix = base.pathname.replace(/(\/v1)?\/*$/, '');
   const isHttps = base.protocol === 'https:';
   const dialing = { keepAlive: true, autoSelectFamilyAttemptTimeout: ADDRESS_MS };
@@ -37,7 +37,7 @@ export function openHttpClient(options: ClientOptions): Client {
       const headers: Record<string, string> = { Accept: wanted.accept };
       if (options.token !== undefined) headers['Authorization'] = `Bearer ${options.token}`;
       if (options.userAgent !== undefined) headers['User-Agent'] = options.userAgent;
-      // Node sends each character as a byte.
+      // Node.js sends headers as Latin-1, so pass the UTF-8 bytes that way.
       if (options.caller !== undefined) headers[CALLER_HEADER] = Buffer.from(options.caller).toString('latin1');
       if (method !== 'GET') headers['Idempotency-Key'] = call.requestId ?? crypto.randomUUID();
       if (call.ifMatch) headers['If-Match'] = call.ifMatch;
@@ -45,7 +45,7 @@ export function openHttpClient(options: ClientOptions): Client {
         headers['Content-Type'] = 'application/json';
         headers['Content-Length'] = String(Buffer.byteLength(call.body));
       }
-      // The agent dials, with TLS or without.
+      // The agent determines whether TLS is used.
       const request = http.request(url, { method, headers, agent, ...wanted.options }, (response) => {
         reportStaleness(options, headerOf(response));
         resolve(response);
@@ -55,7 +55,7 @@ export function openHttpClient(options: ClientOptions): Client {
       request.on('finish', () => {
         isSent = true;
       });
-      // Nothing leaves before both sides agree on TLS.
+      // Nothing is sent before the TLS handshake completes.
       let isOpen = !isHttps;
       request.on('socket', (socket) => {
         if (request.reusedSocket) isOpen = true;
@@ -105,14 +105,14 @@ export function openHttpClient(options: ClientOptions): Client {
   };
 }
 
-/** What answer is wanted, and how long it may take: all of it, or between its parts. */
+/** The accepted content type, and a timeout for the whole response (`signal`) or between chunks (`timeout`). */
 interface Wanted {
   readonly accept: string;
   readonly ms: number;
   readonly options: { readonly signal: AbortSignal } | { readonly timeout: number };
 }
 
-/** The first route of the operation for which the call has all names. */
+/** Returns the operation's first route for which the request has all path parameters. */
 function routeOf({ operation, name, id }: ClientCall): { readonly method: string; readonly path: string } {
   if (operation === 'ready') return { method: 'GET', path: '/readyz?verbose' };
   for (const route of ROUTES[operation]) {
@@ -129,7 +129,7 @@ function routeOf({ operation, name, id }: ClientCall): { readonly method: string
 
 function queryText({ operation, query = {} }: ClientCall): string {
   const fields = new URLSearchParams(query);
-  // A server that is not told how long to wait sends signs of life, without which a proxy between us would give up.
+  // Without an explicit timeout the server sends keep-alives, which stop proxies from closing the connection.
   if (operation === 'run' && query['timeout'] === RUN_TIMEOUT) fields.delete('timeout');
   const text = fields.toString();
   return text === '' ? '' : `?${text}`;
@@ -167,13 +167,13 @@ async function* readFile(
   }
 }
 
-/** The answer came after signs of life, and so after a status of 200. A problem names its own. */
+/** After keep-alives, status 200 has already been sent, so an error carries its real status in the body. */
 function statusOfLate(text: string): number {
   const { status } = JSON.parse(text) as { readonly status?: unknown };
   return typeof status === 'number' ? status : 200;
 }
 
-/** Each event is a few lines, and an empty one behind them. */
+/** Parses server-sent events, which are separated by blank lines. */
 async function* readEvents(response: IncomingMessage): AsyncGenerator<ClientEvent> {
   let rest = '';
   for await (const text of response.setEncoding('utf8')) {

@@ -73,7 +73,7 @@ export async function openNatsClient(options: ClientOptions): Promise<Client> {
   const ask: SendOnce = async (call, timeoutMs, requestId) => {
     const timeout = await wire.untilConnected(timeoutMs);
     const headers = whose();
-    // Reads need none, and servers know the command line by it.
+    // Reads need no request id, but servers recognise the CLI by its presence.
     if (options.userAgent === undefined || !isRead(call.operation)) headers.set('Nats-Msg-Id', requestId);
     headers.set(UNTIL_HEADER, String(Date.now() + timeout + CLOCKS_MS));
     if (call.ifMatch) headers.set('If-Match', call.ifMatch);
@@ -95,7 +95,7 @@ export async function openNatsClient(options: ClientOptions): Promise<Client> {
         accepted(reply, options);
         if (reply.text === '') return;
         yield { id: reply.header(EVENT_HEADER) ?? '', text: reply.text };
-        // Who reads so slowly asks again for what follows, rather than keep it all.
+        // End the stream for a slow consumer, which then resumes it, rather than buffer without limit.
         if (messages.getPending() > PENDING_MAX) return;
       }
     } finally {
@@ -116,7 +116,7 @@ export async function openNatsClient(options: ClientOptions): Promise<Client> {
           ? ask(call, timeoutMs, call.requestId ?? randomUUID())
           : runAndWait(ask, call, waitMs, options));
       } catch (cause) {
-        // Rather than the time that there was: a run is given up sooner where nobody is left.
+        // Report the elapsed time, not the timeout: waiting for a run ends early if no server is left.
         const elapsedSeconds = Math.round((performance.now() - beganMs) / 1_000);
         throw failure(options, cause, elapsedSeconds * 1_000);
       } finally {
@@ -144,10 +144,10 @@ export async function openNatsClient(options: ClientOptions): Promise<Client> {
   };
 }
 
-/** By how much the clocks of client and servers may differ. Servers remember request ids for longer. */
+/** Allowed clock skew between client and servers. Servers remember request ids for longer than this. */
 const CLOCKS_MS = 5 * 60_000;
 
-/** Events that came and were not read yet. */
+/** Maximum number of received but unread events. */
 const PENDING_MAX = 1_000;
 
 function replyOf(message: Msg): ClientReply {
@@ -160,7 +160,7 @@ function replyOf(message: Msg): ClientReply {
   };
 }
 
-/** NATS itself gets the token of the API only if nothing else was given for it: it may be the token of both. */
+/** The API token is also sent to NATS, unless NATS has credentials of its own, because the two may share a token. */
 function doorOf({ url, natsCreds, token }: ClientOptions): NatsDoor {
   const address = parseNatsAddress(url);
   const { servers, tls } = address;
@@ -208,7 +208,7 @@ function bodyOf(call: ClientCall): string {
   });
 }
 
-/** Of a JSON object: each value stays as it is written. */
+/** Splits a JSON object into its members, preserving each value's exact text. */
 function writtenMembers(text: string): Readonly<Record<string, JsonOut>> {
   return Object.fromEntries([...membersOf(text)].map(([name, value]) => [name, new WrittenJson(value)]));
 }
@@ -223,7 +223,7 @@ function failure(options: ClientOptions, cause: unknown, elapsedMs: number): Cod
     const text = `no server answers at ${withoutSecrets(url)}${where}: is one running?${advice}`;
     return new CodedError('no-leader', text, { cause });
   }
-  // It comes inside of a `RequestError`.
+  // A permission violation arrives wrapped in a `RequestError`.
   const reason = cause instanceof Error ? cause.cause : undefined;
   if (reason instanceof PermissionViolationError && reason.operation === 'publish') {
     return notAllowed(options.url, reason);
@@ -231,7 +231,7 @@ function failure(options: ClientOptions, cause: unknown, elapsedMs: number): Cod
   return unanswered(options, cause, elapsedMs);
 }
 
-/** The call never got past NATS. */
+/** The error for a request that NATS refused to deliver. */
 function notAllowed(url: string, cause: PermissionViolationError): CodedError {
   const text = `NATS at ${withoutSecrets(url)} does not let this user ask ${cause.subject}: give it the permission`;
   return new CodedError('unauthorized', text, { cause });
@@ -242,7 +242,7 @@ function isRead(operation: ClientCall['operation']): boolean {
   return OPERATIONS[operation].http[0].startsWith('GET ');
 }
 
-/** Begins or stops work as the cluster has it, and changes nothing else. */
+/** Whether the request only starts or stops runs of existing jobs, without changing what they do. */
 function isForRunners({ operation, body = '{}' }: ClientCall): boolean {
   const { role, fields = {} }: OperationRow = OPERATIONS[operation === 'ready' ? 'health' : operation];
   return role === 'runner' && [...membersOf(body).keys()].every((name) => fields[name]?.role === undefined);
@@ -257,8 +257,8 @@ function once(act: () => void): () => void {
 }
 
 /**
- * Where `dev` is down, the only other cluster would be changed in its place. It may run its own jobs all the same: most clusters have
- * another name, and are alone at their NATS.
+ * Changes need an explicit cluster name; otherwise, while `dev` is down, the only other cluster would be changed by
+ * accident. Running existing jobs is allowed, because most clusters have another name and a NATS system to themselves.
  */
 function unnamed({ url, names }: ClientOptions, cluster: string): CodedError {
   const text = `nothing was done: only a cluster that is named is changed, and ${cluster} answers at ${withoutSecrets(url)}`;

@@ -1,21 +1,21 @@
-/** Which cluster a client over NATS means that names none. */
+/** Chooses the cluster for a NATS client that does not specify one. */
 import type { NatsConnection } from 'nats';
 import { CodedError } from '../base/errors.ts';
 import type { ClientOptions } from './client.ts';
 import { withoutSecrets } from './shown-address.ts';
 
-/** For the first answer; the library waits for 300 ms after each one. */
+/** Timeout for the first response. The NATS library then waits 300 ms after each one. */
 const ANSWER_MS = 2_000;
-/** That of `carillon dev`. Programs rely on it being meant; so it is too where a client may not ask who is there. */
+/** The default cluster, that of `carillon dev`. It is also used if NATS does not permit service discovery. */
 export const STANDARD = 'dev';
 
 /**
- * The only one there, or `dev` among several. Rejects where nobody answers, as NATS
- * does, and where several clusters do and none is the standard one.
+ * Returns the only cluster that responds, or `dev` if it is one of several. Rejects with the NATS error if there are no
+ * responders, and with `invalid` if there are several clusters and none is `dev`.
  */
 export async function findCluster(connection: NatsConnection, { url, names, note }: ClientOptions): Promise<string> {
   const found = new Set<string>();
-  // Each server of Carillon is a NATS micro service of this name, and tells its subjects.
+  // Every Carillon server registers as a NATS micro service under this name and lists its subjects.
   const answers = await connection.requestMany('$SRV.INFO.carillon', '', { strategy: 'stall', maxWait: ANSWER_MS });
   try {
     for await (const answer of answers) {

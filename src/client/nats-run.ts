@@ -1,29 +1,29 @@
 /**
- * `job run` over NATS. Whoever asks there does not learn that the server it asked has died, so no question waits for long:
- * the run is asked for again under the same request id, which finds the same run, and once its id is known any server is
- * asked how it stands, until it has ended.
+ * Runs a job over NATS and waits for it. A NATS client is not told when the server handling its request dies, so every
+ * request is kept short. The run request is retried with the same request id until the run's id is known, and then any
+ * server is polled until the run finishes.
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isFinished, type RunState } from '../jobs/run.ts';
 import type { ClientCall, ClientReply } from './client.ts';
 
-/** Rejects as NATS does: with a `TimeoutError` where nobody has answered within `timeoutMs`. */
+/** Sends one request. Rejects with a `TimeoutError` if no response arrives within `timeoutMs`. */
 export type SendOnce = (call: ClientCall, timeoutMs: number, requestId: string) => Promise<ClientReply>;
 
-/** Most runs end within the first question, and are answered without a look. */
+/** Most runs finish within the first request and need no polling. */
 const FIRST_WAIT_MS = 5_000;
 const LOOK_EVERY_MS = 500;
 const ANSWER_MS = 3_000;
-/** An election is over sooner. Whoever waits for longer should know for what. */
+/** Tell the user after this long without a status. An election takes less time. */
 const SILENCE_MS = 10_000;
-/** Request ids are remembered for ten minutes; afterwards the same id would start another run. */
+/** Servers remember request ids for ten minutes; after that, the same id would start another run. */
 const SAME_ID_MS = 5 * 60_000;
 const NEWEST = { consistent: 'true' };
 
 /**
- * `waitMs`: after that the answer says which run goes on. `note` hears once of each time in which nobody can say how the run
- * stands.
+ * After `waitMs`, returns the response that identifies the unfinished run. `note` is called once for each period in
+ * which no server can report the run's status.
  */
 export async function runAndWait(
   ask: SendOnce,
@@ -43,7 +43,8 @@ export async function runAndWait(
   if (run === undefined || run.executions !== undefined || isLater) return begun;
   let heardMs = elapsedMs();
   let isTold = false;
-  // With the job goes all that is known of its run. Servers of older builds tell the end only to the call that began the run.
+  // An ephemeral job's run is deleted with the job, and older servers report its result only to the request that
+  // started it.
   while (isEphemeral(begun) && elapsedMs() < Math.min(waitMs, SAME_ID_MS)) {
     const again = await ask(firstQuestion(call, waitMs - elapsedMs()), FIRST_WAIT_MS + ANSWER_MS, requestId).catch(
       () => undefined,
@@ -53,11 +54,11 @@ export async function runAndWait(
   }
   while (elapsedMs() < waitMs) {
     const askedMs = elapsedMs();
-    // The run may be dropped as it ends: only a question that is open then always hears of the end.
+    // The run may be deleted as it finishes, so only a request that is open at that moment is sure to see the result.
     const openMs = Math.ceil(Math.min(waitMs - askedMs, FIRST_WAIT_MS));
     const name = call.name === undefined ? {} : { name: call.name };
     const look = { ...name, operation: 'run-get', id: run.id, query: { ...NEWEST, wait: `${openMs}ms` } } as const;
-    // No answer, or none yet: another server is asked next time.
+    // On failure, the next poll may reach another server.
     const seen = await ask(look, openMs + ANSWER_MS, randomUUID()).catch(() => undefined);
     if (seen?.status === 404) return seen;
     if (seen?.status === 200) {
@@ -71,7 +72,7 @@ export async function runAndWait(
       if (elapsedMs() - askedMs < LOOK_EVERY_MS) await pause(LOOK_EVERY_MS);
       continue;
     }
-    // The job as the run has left it; an ephemeral one is gone, and shown as it was.
+    // Fetch the job's state after the run. An ephemeral job is gone by now, so fall back to the first response.
     const get = { ...name, operation: 'get', query: NEWEST } as const;
     const job = await ask(get, ANSWER_MS, randomUUID()).catch(() => undefined);
     const repeated = (JSON.parse(begun.text) as { readonly repeated?: true }).repeated ? '"repeated":true,' : '';
@@ -85,7 +86,7 @@ function reasonOf(seen: ClientReply | undefined): string {
   return `no server can say how it stands: ${seen.header('Nats-Service-Error') ?? `status ${seen.status}`}`;
 }
 
-/** Waits for the end of the run, though not for long. */
+/** Returns the run request with a short wait. */
 function firstQuestion(call: ClientCall, waitMs: number): ClientCall {
   const seconds = Math.max(1, Math.ceil(Math.min(waitMs, FIRST_WAIT_MS) / 1_000));
   return { ...call, query: { ...call.query, timeout: `${seconds}s` } };
@@ -108,7 +109,7 @@ async function begin(
     } catch (cause) {
       const isSilence = cause instanceof Error && cause.name === 'TimeoutError';
       if (isSilence) silence = cause;
-      // Who was silent may have begun the run, even if nobody is there any more.
+      // A request that timed out may have started the run, so report the timeout even if there are no responders now.
       if (!isSilence || elapsedMs() >= Math.min(waitMs, SAME_ID_MS)) throw silence ?? cause;
     }
   }
@@ -124,12 +125,12 @@ function runIn({ status, text }: ClientReply): Seen | undefined {
   return status >= 400 ? undefined : (JSON.parse(text) as { readonly run?: Seen }).run;
 }
 
-/** All before the run, which comes last. */
+/** Returns the response text up to `run`, which is its last member. */
 function jobIn({ text }: ClientReply): string {
   return text.slice(0, text.lastIndexOf('"run":'));
 }
 
-/** As the server would have answered. By text, since numbers beyond 2^53 are exact only there. */
+/** Builds the response that the server would have sent, as text because parsing rounds numbers above 2^53. */
 function withRun(begun: ClientReply, job: string, seen: ClientReply): ClientReply {
   return { ...begun, text: `${job}"run":${seen.text}}` };
 }

@@ -1,7 +1,7 @@
 /**
- * The connection of a client to NATS. As with HTTP it keeps the process alive only while something is asked, so a program ends when its
- * work is done. The library would dial a server that has gone for ever, and keep the process alive by that: so a connection that breaks
- * while nothing is asked is closed, and the next call dials.
+ * A client's NATS connection. Like an HTTP client, it keeps the process alive only while a request is pending, so a
+ * script exits when its work is done. The NATS library would keep the process alive by reconnecting forever, so a
+ * connection that drops while idle is closed, and the next request reconnects.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { NatsConnection, NatsConnectionImpl } from 'nats';
@@ -21,7 +21,7 @@ export class NatsWire {
     void this.#watch(connection);
   }
 
-  /** `dial` rejects with a `CodedError`: `no-leader` if nobody is there now. */
+  /** `dial` rejects with a `CodedError`, whose code is `no-leader` if NATS is unreachable. */
   static async open(dial: () => Promise<NatsConnection>): Promise<NatsWire> {
     return new NatsWire(dial, await dial());
   }
@@ -30,7 +30,7 @@ export class NatsWire {
     return this.#connection;
   }
 
-  /** Keeps the process alive until what it gives is called. */
+  /** Keeps the process alive until the returned function is called. */
   hold(): () => void {
     this.#users += 1;
     socketOf(this.#connection)?.ref();
@@ -41,8 +41,8 @@ export class NatsWire {
   }
 
   /**
-   * Gives the time that is left. The library keeps whatever is sent while NATS is away, and sends it later, perhaps when nobody waits for
-   * the answer any more: so nothing is sent then.
+   * Waits for a connection and returns the remaining time. Nothing should be sent while disconnected: the library would
+   * buffer it and send it later, possibly after the caller has given up.
    */
   async untilConnected(timeoutMs: number): Promise<number> {
     const endMs = performance.now() + timeoutMs;
@@ -60,7 +60,7 @@ export class NatsWire {
     await this.#connection.close();
   }
 
-  /** One for all who wait. */
+  /** Concurrent callers share one reconnect attempt. */
   #redial(): Promise<void> {
     this.#dialing ??= this.#dialOnce().finally(() => {
       this.#dialing = undefined;

@@ -1,7 +1,7 @@
 import { CodedError } from '../base/errors.ts';
 import type { Client, ClientOptions } from './client.ts';
 
-/** Loads the client of one wire alone: most calls go over HTTP, and should not wait for the client of NATS. */
+/** Opens a client for the URL's scheme, loading only that transport so that HTTP requests start faster. */
 export async function openClient(options: ClientOptions): Promise<Client> {
   const { url } = options;
   if (/^https?:\/\//i.test(url)) return (await import('./http-client.ts')).openHttpClient(options);

@@ -1,4 +1,4 @@
-/** Lists that are longer than one answer: the client asks for page after page, and gives them as one list. */
+/** Pagination: fetches a long list page by page and returns it as one list. */
 import { CodedError } from '../base/errors.ts';
 import { endsOfValues } from '../base/text.ts';
 import { type Ask, type ClientCall, type ClientReply, parseItems, parseReply } from './client.ts';
@@ -16,14 +16,14 @@ interface Stretch {
   readonly end?: number | undefined;
 }
 
-/** NATS carries about so many jobs in one answer. */
+/** Roughly the number of jobs that fit into one NATS message. */
 const PAGE_MAX = 1_000;
-/** A list that changes under way is read anew so often. */
+/** Maximum attempts to read a list that changes while it is being read. */
 const TRIES = 5;
 
 /**
- * The items of a list that `_start` and `_end` cut. HTTP gives them in one answer. NATS refuses one that is too large, so the pages
- * get smaller until they fit.
+ * Fetches a range of a list that is paginated with `_start` and `_end`. HTTP returns it in one response. NATS rejects
+ * responses that are too large, so the page size is halved until they fit.
  */
 export async function askList(
   { ask, warn }: Asking,
@@ -33,7 +33,7 @@ export async function askList(
   let items: readonly string[] = [];
   let size = end - start;
   for (let tries = 1; ; ) {
-    // A page begins with the last item of the page before, which shows whether the list has moved.
+    // Pages overlap by one item, which reveals whether the list has shifted.
     const overlap = Math.min(items.length, 1);
     const from = start + items.length;
     const until = Math.min(end, from + size);
@@ -67,7 +67,7 @@ function stretchQuery({ start, end }: Required<Stretch>): Readonly<Record<string
   return end === undefined || end === Number.POSITIVE_INFINITY ? from : { ...from, _end: String(end) };
 }
 
-/** As the server wrote them: numbers beyond 2^53 are exact only there. */
+/** Returns each item's raw JSON, because parsing would round numbers above 2^53. */
 function itemsOf(reply: ClientReply): readonly string[] {
   parseItems(reply);
   const inside = insideOf(reply);
@@ -75,7 +75,7 @@ function itemsOf(reply: ClientReply): readonly string[] {
   return ends.map((end, place) => inside.slice(ends[place - 1] ?? 0, end).replace(/^[\s,]+/, ''));
 }
 
-/** What stands between the brackets of its list. */
+/** Returns the text between the list's brackets. */
 function insideOf({ text }: ClientReply): string {
   return text.slice(text.indexOf('[') + 1, text.lastIndexOf(']'));
 }
@@ -86,14 +86,14 @@ function idOf(item: string | undefined): unknown {
 
 export interface CursorPage {
   readonly items: readonly Document[];
-  /** Null: this was the last page. */
+  /** Null on the last page. */
   readonly next: string | null;
 }
 
-/** Answers that one command asks for: a server reads a bounded number of rows for each, and a page may be short. */
+/** Page limit for one command. A server scans a bounded number of rows per request, so pages may be short. */
 const PAGES_MAX = 25;
 
-/** Asks for the pages of one list. NATS refuses a page that is too large, so they get smaller until they fit. */
+/** Fetches the pages of one list, halving the page size whenever a response is too large for NATS. */
 class Pages {
   sizeMax = PAGE_MAX;
   readonly #ask: Ask;
@@ -116,7 +116,7 @@ class Pages {
   }
 }
 
-/** Up to `limit` items of a list that says by `next` where it goes on; `text` is all of it as one answer. */
+/** Fetches up to `limit` items of a cursor-paginated list. `text` is the JSON of all pages merged into one response. */
 export async function askPages(
   { ask }: Pick<Asking, 'ask'>,
   call: ClientCall,
@@ -137,7 +137,7 @@ export async function askPages(
   return { items, next, text: `{"items":[${texts.join()}],"next":${JSON.stringify(next)}}` };
 }
 
-/** Each item of such a list, to its end. */
+/** Iterates over all items of a cursor-paginated list. */
 export async function* everyItem({ ask }: Pick<Asking, 'ask'>, call: ClientCall): AsyncGenerator<Document> {
   const pages = new Pages(ask);
   for (let cursor: string | null = call.query?.['cursor'] ?? ''; cursor !== null; ) {

@@ -2,22 +2,22 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { CodedError } from '../base/errors.ts';
 import { type Ask, isOfOneRequest } from './client.ts';
 
-/** A server that stops is gone for longer only if nobody starts it again. */
+/** How long to keep retrying: enough for a server to restart. */
 const BROKEN_MS_MAX = 30_000;
 const AGAIN_MS = 500;
 
 export interface PatienceOptions {
-  /** For people who wait, a line at a time. */
+  /** Receives progress messages for the user, one line at a time. */
   readonly note?: ((text: string) => void) | undefined;
-  /** Ends all waits. */
+  /** Aborts all waits. */
   readonly signal: AbortSignal;
-  /** A server has answered at the address before. */
+  /** Whether a server has already responded at this address. */
   readonly isAnswered?: boolean;
 }
 
 /**
- * For work that is under way at a server: a restart of it, or a change of the leader, is waited out. All that a command waits for
- * shares one, so that its user is told once. Until the first answer there is none: the address may be wrong.
+ * A retry policy that rides out a server restart or a leader change. All requests of one command share an instance, so
+ * the user is notified only once. Nothing is retried before the first response, because the address may be wrong.
  */
 export class Patience {
   readonly #options: PatienceOptions;
@@ -36,7 +36,7 @@ export class Patience {
     this.#isTold = false;
   }
 
-  /** Until it is time to ask again. Throws the failure if that would not help, or if nothing was heard for too long. */
+  /** Waits until the next retry. Rethrows `failure` if it is permanent or the retry time is used up. */
   async wait(failure: unknown): Promise<void> {
     const { note, signal } = this.#options;
     if (!this.#isAnswered || isFinal(failure) || signal.aborted) throw failure;
@@ -53,12 +53,12 @@ export class Patience {
   }
 }
 
-/** Any server would answer the same call with the same failure. */
+/** Whether every server would reject the request in the same way. */
 function isFinal(failure: unknown): boolean {
   return !(failure instanceof CodedError) || isOfOneRequest(failure) || failure.code === 'unauthorized';
 }
 
-/** Asks again as long as there is patience, under one request id: a repeat does nothing twice. */
+/** Wraps `ask` with retries. All attempts use the same request id, so they are idempotent. */
 export function patient(ask: Ask, patience: Patience): Ask {
   return async (call, subject) => {
     const repeatable = { requestId: crypto.randomUUID(), ...call };

@@ -1,6 +1,6 @@
 import { OPERATIONS, type OperationName } from '../api/operation-table.ts';
 
-/** By operation. A package has them as plain data, since the table of all operations takes as long to load as a call (`scripts/bundle.mjs`). */
+/** HTTP routes by operation. `scripts/bundle.mjs` inlines them, because the operations table is slow to load. */
 export const ROUTES = Object.fromEntries<readonly string[]>(
   Object.entries(OPERATIONS).map(([name, { http }]) => [name, http]),
 ) as Readonly<Record<OperationName, readonly string[]>>;

@@ -2,10 +2,10 @@ import type { WholeRun } from '../api/rows/run-answers.ts';
 import { isFinished } from '../jobs/run.ts';
 import { type Ask, parseReply } from './client.ts';
 
-/** Of one question, so that the next one can find another server. */
+/** Duration of one long poll, limited so that the next can reach another server. */
 export const QUESTION_MS = 20_000;
 
-/** The run as it stands at its end, or when the time is over. `text`: as the server wrote it. */
+/** Long-polls a run until it finishes or the timeout passes, and returns its last state. `text` is the raw response. */
 export async function lookUntilEnded(
   { ask }: { readonly ask: Ask },
   id: string,

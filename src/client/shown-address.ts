@@ -1,10 +1,10 @@
-/** Texts that show where a client asks. */
+/** Removes the credentials from a URL, for display. */
 
 export function withoutSecrets(url: string): string {
   return url.replace(/\/\/[^@/]*@/g, '//');
 }
 
-/** For what a server advises, who does not know how it was found. `cluster token` asks no server, and takes no flags. */
+/** Adds the user's connection flags to commands that a server suggests, except the offline `cluster token`. */
 export function withWhere(text: string, where: string): string {
   return text.replace(/\bcarillon (job|cluster) (?!token\b)[a-z]+/g, (command) => command + where);
 }

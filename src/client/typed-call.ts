@@ -1,4 +1,4 @@
-/** What each operation takes and answers, as types that come from the table of operations. */
+/** Derives each operation's request and response types from the operations table, and serializes requests. */
 import { OPERATIONS, type OperationName, QUERY_EVERYWHERE } from '../api/operation-table.ts';
 import type { MapParam, OperationRow } from '../api/rows/row.ts';
 import { CodedError } from '../base/errors.ts';
@@ -8,12 +8,12 @@ import type { ClientCall } from './client.ts';
 
 type Rows = typeof OPERATIONS;
 
-/** All operations that both doors have and that answer once: `logs` and `events` go on. */
+/** Operations available over both HTTP and NATS that return a single response, unlike `logs` and `events`. */
 export type CallName = {
   [Name in OperationName]: Rows[Name] extends { readonly isStream: true } | { readonly nats: null } ? never : Name;
 }[OperationName];
 
-/** Lists, whole or in pages. */
+/** The operations that return a list, paginated or not. */
 export type ListName = { [Name in CallName]: [ItemOf<Name>] extends [never] ? never : Name }[CallName];
 
 export type AnswerOf<Name extends OperationName> = ValueOf<Rows[Name]['answer']>;
@@ -31,7 +31,7 @@ type Labels = Readonly<Record<string, string>>;
 type QueryOf<Name extends OperationName> = (Rows[Name] extends { readonly query: infer Query } ? Query : unknown) &
   typeof QUERY_EVERYWHERE;
 
-/** A job, a list of jobs, or the fields that the operation reads beside its query. */
+/** The request body: a job, a list of jobs, or the operation's own fields. */
 export type BodyOf<Name extends OperationName> = Rows[Name] extends { readonly body: infer Body }
   ? ValueOf<Body>
   : Rows[Name] extends { readonly fields: infer Fields }
@@ -43,30 +43,30 @@ type WrittenQuery<Name extends OperationName> = {
 };
 
 interface Parts<Query, Body> {
-  /** Of the job, node, server or shared limit. */
+  /** The name of the job, node, server or concurrency limit. */
   readonly name?: string;
-  /** Of the run or execution. */
+  /** The id of the run or execution. */
   readonly id?: string;
   readonly query?: Query;
   readonly body?: Body;
-  /** Of `put`: the `modified_index` that the job must still have, in quotes, as `"7"`. */
+  /** For `put`: the `modified_index` that the job must still have, in quotes, such as `"7"`. */
   readonly ifMatch?: string;
-  /** Of a write: a repeat with the same one within ten minutes does nothing twice. Default: a new one. */
+  /** Idempotency key: repeating a write with the same id within ten minutes has no effect. Default: random. */
   readonly requestId?: string;
-  /** How long one answer may take. Default: 30 s. */
+  /** Timeout for each response. Default: 30 s. */
   readonly timeoutMs?: number;
 }
 
 export type CallOf<Name extends OperationName> = Parts<WrittenQuery<Name>, BodyOf<Name>>;
 
-/** Members of `query`, and of a `body` that is no job, may stand beside `name`, as in a message over NATS. */
+/** Also accepts query parameters and body fields (unless the body is a job) at the top level, as NATS does. */
 export type FlatCallOf<Name extends OperationName> =
   | CallOf<Name>
   | (CallOf<Name> & WrittenQuery<Name> & (Rows[Name] extends { readonly fields: unknown } ? BodyOf<Name> : unknown));
 
 type Members = Readonly<Record<string, unknown>>;
 
-/** The call as addresses and messages have it. Throws `invalid` if an unknown member may have been meant to limit what the call does. */
+/** Serializes a request. Throws `invalid` for an unknown member that may have been meant to limit its effect. */
 export function writeCall<Name extends OperationName>(
   operation: Name,
   call: CallOf<Name> = {},
@@ -80,7 +80,7 @@ export function writeCall<Name extends OperationName>(
   const takesId = places.includes(':id');
   const takesName = row.body !== undefined || places.some((place) => place !== ':id');
   const isNamed = (takesName && name !== undefined) || (takesId && id !== undefined);
-  // Programs pass whole jobs and runs of an answer, as in `call('run', job)`.
+  // Applications may pass a whole job or run from a response, as in `call('run', job)`.
   const isWhole = isNamed && 'created_at' in beside;
   const others: Members = isWhole ? {} : beside;
   const given: Members = {
@@ -92,7 +92,7 @@ export function writeCall<Name extends OperationName>(
   const names = Object.keys({ ...known, ...row.fields });
   const isUnknown = (member: string): boolean => !names.includes(member);
   const isMisspelt = (member: string): boolean => isUnknown(member) && nearestName(member, names) !== undefined;
-  // Of other members in a body the server warns.
+  // Only misspellings are caught in the body; the server warns of other unknown members.
   const written: Members = row.fields === undefined || 'created_at' in Object(body) ? {} : Object(body);
   const unknown = [
     ...Object.keys(given).filter((member) => given[member] !== undefined && isUnknown(member)),

@@ -5,11 +5,11 @@ import type { Patience } from './patience.ts';
 interface Following {
   readonly client: Pick<Client, 'events'>;
   readonly patience: Patience;
-  /** Failures before the first event are waited out too. Default: they are thrown. */
+  /** Also retry failures before the first event. By default they are thrown. */
   readonly isSure?: boolean;
 }
 
-/** All events to the end, each once, also if the connection breaks or the server stops meanwhile. */
+/** Yields each event of a stream once, reconnecting and resuming if the connection drops or the server stops. */
 export async function* unbroken(
   { client, patience, isSure = false }: Following,
   call: ClientCall,
@@ -22,7 +22,7 @@ export async function* unbroken(
       const place = from === '' || call.operation !== 'logs' ? {} : { from };
       for await (const event of client.events({ ...call, query: { ...call.query, ...place } })) {
         if (event.id !== '') from = event.id;
-        // Each connection begins with the run.
+        // Every connection starts with a `run` event; yield only the first.
         const isKnown = hasBegun && event.text.startsWith('{"type":"run"');
         hasBegun = true;
         patience.heard();

@@ -1,9 +1,10 @@
 /**
- * A program that does the work of a job. It tells a server all that it has, again and again, and hears what to begin. Whatever becomes
- * of servers and of the way to them, it begins each attempt once, and tells its end until the cluster has it.
+ * The client side of the worker protocol. Each request lists all of the worker's attempts, and each response says which
+ * to start or stop. Despite server or network failures, the worker starts each attempt at most once and resends its
+ * result until the cluster acknowledges it.
  *
- *   listen: a call that waits for work ──► begin ──► the function ──► its output and its end
- *   tell:   one call at a time, so that no end overtakes its output ◄──────┘
+ *   poll:    long-polls for work ──► start ──► the handler ──► output and result
+ *   report:  one request at a time, so a result never overtakes its output ◄──┘
  */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -21,27 +22,27 @@ import { isOfOneRequest } from './client.ts';
 type Task = WrittenWorkerAnswer['start'][number];
 type Said = NonNullable<WrittenWorkerCall['runs']>[number];
 
-/** What a function is given beside its input. */
+/** The second argument of a worker's handler. */
 export interface WorkContext extends Omit<Task, 'input' | 'again' | 'timeout_ms'> {
-  /** Aborted when the attempt is to end. Its server waits for the `grace` of the job. */
+  /** Aborted when the attempt must stop. The server then waits for the job's `grace` period. */
   readonly signal: AbortSignal;
-  /** Adds a line to the output of the run. */
+  /** Appends a line to the run's output. */
   readonly log: (...values: readonly unknown[]) => void;
-  /** From 0 to 100, and what the work is busy with. */
+  /** Reports progress from 0 to 100, with an optional description. */
   readonly progress: (percent: number, text?: string) => void;
-  /** Ends the attempt: it has failed for this reason. */
+  /** Fails the attempt with the given reason. */
   readonly fail: (reason: string, options?: FailOptions) => never;
 }
 
-/** What it returns is the result of the run; what it throws is why it failed. */
+/** A worker's handler. Its return value becomes the run's result; if it throws, the attempt fails with that error. */
 export type Work = (input: unknown, context: WorkContext) => unknown;
 
 export interface WorkOptions {
-  /** Attempts at a time. Default: 1. */
+  /** Maximum number of concurrent attempts. Default: 1. */
   readonly slots?: number;
-  /** By which jobs choose their worker. */
+  /** Tags that jobs use to select workers. */
   readonly tags?: Readonly<Record<string, string>>;
-  /** For people. Default: `worker`. */
+  /** Display name. Default: `worker`. */
   readonly name?: string;
 }
 
@@ -56,25 +57,25 @@ interface Run {
   readonly abort: AbortController;
   readonly isAgain: boolean;
   output: string;
-  /** Null: it is told. */
+  /** Null if there is no unreported progress. */
   progress: WorkProgress | null;
-  /** Null: it goes on. */
+  /** Null while the attempt is running. */
   end: Partial<Said> | null;
 }
 
 const AGAIN_MS = 500;
 const TOGETHER_MS = 500;
 const ANSWER_MS = 15_000;
-/** The same while an attempt must end if the answers stay away: there is time left to ask another server. */
+/** Shorter request timeout while a leased attempt is running, to leave time to try another server. */
 const ANSWER_MS_ANXIOUS = 3_500;
-/** An answer that comes later than so many further attempts holds no longer. */
+/** Started attempts to remember for deduplication. A response delayed by this many attempts has expired. */
 const KNOWN_MAX = 10_000;
-/** Of one call, in JSON: a server refuses a body of more than 1 MiB. The rest goes with the next calls. */
+/** JSON size limits per request, because servers reject bodies over 1 MiB. The rest is sent in later requests. */
 const OUTPUT_BYTES_MAX = 300_000;
 const END_BYTES_MAX = 300_000;
-/** A control character in JSON. */
+/** The size of an escaped control character in JSON. */
 const CHARACTER_BYTES_MAX = 6;
-/** A server keeps no more of an output. */
+/** Servers keep no more output than this. */
 const OUTPUT_CHARACTERS_MAX = 256_000;
 
 export class Worker {
@@ -82,16 +83,16 @@ export class Worker {
   readonly #work: Work;
   readonly #self: Pick<WrittenWorkerCall, 'worker' | 'jobs' | 'name' | 'slots' | 'tags'>;
   readonly #runs = new Map<string, Run>();
-  /** All that it has begun. */
+  /** Attempts that this worker has started. */
   readonly #known = new Map<string, true>();
   #place: string | null = null;
   #isLeaving = false;
   #telling: Promise<void> | null = null;
   #hasNews = false;
-  /** Tells what was printed since the last call. */
+  /** Timer that sends buffered output and progress. */
   #later: NodeJS.Timeout | undefined;
   #silence: NodeJS.Timeout | undefined;
-  /** Fulfilled after `close`; rejected if a server refuses the worker for good. */
+  /** Resolves after `close`; rejects if a server permanently rejects the worker. */
   readonly ended: Promise<void>;
 
   constructor(port: WorkerPort, job: string, work: Work, { name = 'worker', slots = 1, tags = {} }: WorkOptions) {
@@ -101,7 +102,7 @@ export class Worker {
     this.ended = this.#listen();
   }
 
-  /** Takes no more, and waits until all that it has is done and told. */
+  /** Stops accepting attempts, and waits until the running ones have finished and their results are acknowledged. */
   close(): Promise<void> {
     if (!this.#isLeaving) {
       this.#isLeaving = true;
@@ -117,7 +118,7 @@ export class Worker {
         await this.#say('10s', []);
       }
       await this.#telling;
-      // So that nobody waits for its next word.
+      // Tell the server that the worker has left, so that it need not wait for a timeout.
       await this.#say('0s', []);
     } finally {
       this.#isLeaving = true;
@@ -132,12 +133,12 @@ export class Worker {
     this.#telling ??= this.#tell();
   }
 
-  /** With what follows in a moment: each line in a call of its own would be too many. */
+  /** Schedules a report after a short delay, so that output lines are batched. */
   #tellLater({ execution }: Run): void {
     if (this.#runs.has(execution)) this.#later ??= setTimeout(() => this.#tellSoon(), TOGETHER_MS);
   }
 
-  /** The call that listens hears of failures too. */
+  /** Sends pending updates. Errors are ignored here, because the polling loop gets them too. */
   async #tell(): Promise<void> {
     while (this.#hasNews) {
       this.#hasNews = false;
@@ -146,7 +147,7 @@ export class Worker {
       const room = { outputBytes: OUTPUT_BYTES_MAX, endBytes: END_BYTES_MAX };
       const runs = [...this.#runs.values()];
       const news = runs.map((run) => takeNews(run, room));
-      // There was no room for all of it.
+      // Whether some output or result did not fit into this request.
       const isCut = runs.some(
         ({ output, end }, place) => output !== '' || (end !== null && news[place]?.said.ended !== true),
       );
@@ -157,7 +158,7 @@ export class Worker {
     this.#telling = null;
   }
 
-  /** What is no news of a run is only that it is here. */
+  /** Sends one request. Attempts without an update are listed by id only. */
   async #say(wait: string, news: readonly News[]): Promise<void> {
     const sentMs = performance.now();
     const told = new Map(news.map(({ said }) => [said.execution, said]));
@@ -184,7 +185,7 @@ export class Worker {
     for (const execution of done) this.#runs.delete(execution);
     for (const execution of stop) {
       const run = this.#runs.get(execution);
-      // The end of another one is on its way in a call beside this one.
+      // An attempt that has already finished is being reported in a concurrent request.
       if (run?.end === null) run.abort.abort();
     }
     const leftMs = validUntilMs - performance.now();
@@ -194,7 +195,7 @@ export class Worker {
     for (const task of start) if (!this.#known.has(task.execution)) void this.#begin(task);
   }
 
-  /** Nobody vouches for this worker any more: what begins anew elsewhere must end here. */
+  /** Aborts the attempts that will be retried elsewhere, now that the worker's lease has expired. */
   #endAgain(): void {
     for (const { abort, isAgain } of this.#runs.values()) if (isAgain) abort.abort();
   }
@@ -231,7 +232,7 @@ export class Worker {
   }
 }
 
-/** What is printed faster than it can be told loses its beginning. */
+/** Buffers output, dropping the oldest part if it is produced faster than it can be sent. */
 function print(run: Run, text: string): void {
   run.output += text;
   if (run.output.length > 2 * OUTPUT_CHARACTERS_MAX) run.output = run.output.slice(-OUTPUT_CHARACTERS_MAX);
@@ -251,7 +252,7 @@ function failureOf(error: unknown, run: Run): Partial<Said> {
 
 interface News {
   readonly said: Said;
-  /** It was not heard. */
+  /** Puts the update back after a failed request. */
   readonly undo: () => void;
 }
 
@@ -259,7 +260,7 @@ function hasNews({ output, progress, end }: Run): boolean {
   return output !== '' || progress !== null || end !== null;
 }
 
-/** What the next call tells of a run: its end once all of its output is told. */
+/** Takes as much of an attempt's pending update as fits. The result is included only once all output has been taken. */
 function takeNews(run: Run, room: { outputBytes: number; endBytes: number }): News {
   const { execution, progress, end } = run;
   const output = run.output.slice(0, Math.max(0, Math.floor(room.outputBytes / CHARACTER_BYTES_MAX)));

@@ -1,4 +1,4 @@
-/** What becomes of an execution that is open while the session that it was assigned to is over. */
+/** Decides the outcome of an active execution whose node's session has been closed. */
 import { lostFinish, refusedFinish } from '../executors/results/finishes.ts';
 import type { Finish } from '../jobs/execution.ts';
 import type { NodeRow } from '../scheduler/state/rows.ts';
@@ -6,25 +6,26 @@ import type { State } from '../scheduler/state/state.ts';
 import { isTriedAgain } from './orders.ts';
 
 /**
- * A node that was cut off, or whose process was started again, is mostly back by then, and what runs there has gone on. To
- * call it lost sooner would help nobody whose work is not tried again: its result would count for nothing, and with
- * `concurrency: forbid` the next run would start beside it.
+ * How long to wait before declaring an execution lost if it would not be retried. A partitioned or restarted node is
+ * usually back by then, with its attempts still running. Giving up sooner would discard their results and, with
+ * `concurrency: forbid`, let the next run overlap them.
  */
 const PATIENCE_MS = 60_000;
 
 /**
- * `node` is the registry's row now, undefined for one that is forgotten. Null while the node can still be asked.
+ * Returns the finish to record, or null while the node may still report one. `node` is its current row, or undefined if
+ * it has been forgotten.
  *
- * Of a session that was left it has never started, and may be placed anew. For suppose it did start:
- * - Only the boot that the session belongs to can have started it, since a node refuses what was assigned to another
- *   session; and that boot is the one that has left.
- * - A node says `leave` only when it holds nothing and owes nothing, and can start nothing any more. So the execution
- *   had ended before, its finish was in the outbox, and was let go there, which only an acknowledgement does.
- * - A leader acknowledges a finish when the entry that carries it is committed and applied. The node heard of that
- *   before it said `leave`, so a `close-session` that answers the leave stands behind that entry in every log in which
+ * If the node left the session gracefully, the execution never started and can be reassigned. Suppose it did start:
+ * - Only the incarnation that owned the session can have started it, because a node rejects work assigned to other
+ *   sessions. That incarnation is the one that left.
+ * - A node sends `leave` only when it has no running attempts and an empty outbox, and can start nothing more. So the
+ *   execution had finished, and its result had been removed from the outbox, which takes an acknowledgement.
+ * - A leader acknowledges a finish only after its entry is committed and applied. The node received that
+ *   acknowledgement before it sent `leave`, so the resulting `close-session` follows the finish in every log in which
  *   it can be committed.
- * - Whoever sees this session closed by such an entry has therefore applied the finish, and the execution is not open.
- * Older sessions of the node are not vouched for: what is open there was given up.
+ * - So any server that sees the session closed by that entry has applied the finish, and the execution is not active.
+ * This does not cover the node's earlier sessions, whose active executions are lost.
  */
 export function abandonedFinish(
   state: State,
@@ -35,10 +36,10 @@ export function abandonedFinish(
     present,
   }: {
     readonly execution: string;
-    /** That it was assigned to. */
+    /** The session that the execution was assigned to. */
     readonly session: number;
     readonly node: NodeRow | undefined;
-    /** Names that nodes have which are there. */
+    /** Names of the nodes with an open session. */
     readonly present: ReadonlySet<string>;
   },
   nowMs: number,
@@ -47,7 +48,7 @@ export function abandonedFinish(
   if (node?.hasLeft === true && node.session === session) return refusedFinish(execution, 'node-gone', nowMs);
   const patienceMs = Math.max(PATIENCE_MS, node?.outlivedMs ?? 0);
   const isLate = node === undefined || node.hasLeft || nowMs - (node.closedMs ?? 0) >= patienceMs;
-  // It may return: nobody has taken its place, and nothing is done sooner where it is given up.
+  // The node may return: it has not been replaced, and giving up would not start a retry any sooner.
   if (!isLate && !present.has(node.name) && !isTriedAgain(state, execution)) return null;
   return lostFinish({ execution, startedAtMs: null }, 'the node was silent for too long', nowMs);
 }

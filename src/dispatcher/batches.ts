@@ -1,11 +1,11 @@
-/** Lists by node, and their division into messages and entries that are not too large. */
+/** Splits orders and results into batches of bounded size, and buffers results until they are proposed. */
 import type { ExecuteItem } from '../executors/protocol.ts';
 import type { Finish } from '../jobs/execution.ts';
 import { FINISHES_MAX } from '../scheduler/state/command.ts';
 
 export const EXECUTES_PER_MESSAGE = 200;
 export const ACKNOWLEDGES_PER_MESSAGE = 2_000;
-/** Well below the 1 MiB that NATS carries; a single item never comes near it. */
+/** Well below the NATS payload limit of 1 MiB. A single item is always much smaller. */
 const EXECUTE_BYTES_PER_MESSAGE = 256 * 1024;
 const FINISH_BYTES_PER_COMMAND = 256 * 1024;
 
@@ -53,18 +53,18 @@ function batches<Item>(
   return parts;
 }
 
-/** As it will stand in the log: one control character takes six bytes there. */
+/** Returns the JSON-encoded size, in which a control character takes six bytes. */
 function jsonBytes(text: string): number {
   return text === '' ? 0 : Buffer.byteLength(JSON.stringify(text));
 }
 
-/** Taken and not proposed yet; beyond, nodes are left to repeat theirs. */
+/** Maximum number of finishes waiting to be proposed. Further ones are dropped, and their nodes resend them. */
 const WAITING_MAX = 20_000;
 
-/** Finishes on their way into the log, each once however often its node repeats it, and who is to hear when it is there. */
+/** Deduplicates finishes on their way into the log, and remembers which node to acknowledge each one to. */
 export class TakenFinishes {
   readonly #waiting = new Map<string, Finish>();
-  /** Waiting or proposed, with the node that sent it; null: this leader has found it out itself. */
+  /** The node that reported each waiting or proposed finish, or null if the leader created the finish. */
   readonly #taken = new Map<string, string | null>();
 
   take(node: string | null, finish: Finish): void {
@@ -73,21 +73,21 @@ export class TakenFinishes {
     this.#waiting.set(finish.execution, finish);
   }
 
-  /** For one command each. */
+  /** Removes the waiting finishes and returns them in batches, one per command. */
   toPropose(): readonly (readonly Finish[])[] {
     const batches = finishBatches(this.#waiting.values());
     this.#waiting.clear();
     return batches;
   }
 
-  /** It is applied. Gives the node that waits to hear so. */
+  /** Marks a finish as applied. Returns the node to acknowledge it to. */
   applied(execution: string): string | null {
     const node = this.#taken.get(execution) ?? null;
     this.#taken.delete(execution);
     return node;
   }
 
-  /** They were not appended: the nodes say them again. */
+  /** Forgets finishes whose proposal failed. Their nodes will resend them. */
   notAppended(finishes: readonly Finish[]): void {
     for (const { execution } of finishes) this.#taken.delete(execution);
   }

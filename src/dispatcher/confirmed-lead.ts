@@ -1,7 +1,7 @@
 /**
- * Whether this leader may grant leases: only while no other one can have given up a node by the end of a lease that begins now.
- * Another one gives every node lease and margin from its own beginning, and that lies after the moment at which a majority has
- * last confirmed this one.
+ * Decides whether this leader may grant leases. That is safe only if no newer leader could declare a node down before a
+ * lease granted now expires. A newer leader waits for the lease plus the margin from the start of its term, which must
+ * be later than the last time a quorum confirmed this leader.
  */
 import { SleepWatch } from '../base/sleep-watch.ts';
 import type { Clock } from '../base/time.ts';
@@ -9,9 +9,9 @@ import type { Clock } from '../base/time.ts';
 export class ConfirmedLead {
   readonly #clock: Clock;
   readonly #marginMs: number;
-  /** What was confirmed before the machine slept counts no more: the others went on meanwhile. */
+  /** A confirmation from before a system suspend is void, because the other servers kept running. */
   readonly #sleep = new SleepWatch();
-  /** Monotonic. */
+  /** Monotonic time of the last confirmation. */
   #ledMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock, marginMs: number) {
@@ -19,13 +19,13 @@ export class ConfirmedLead {
     this.#marginMs = marginMs;
   }
 
-  /** This server leads from now on, as far as it knows. */
+  /** Resets the confirmation when this server becomes the leader. */
   begin(): void {
     this.#ledMs = Number.NEGATIVE_INFINITY;
     this.#sleep.awakeSinceMs(this.#clock);
   }
 
-  /** A majority has said that this server led then, monotonic. */
+  /** Records that a quorum confirmed this server's leadership as of the monotonic time `ledMs`. */
   confirm(ledMs: number): void {
     this.#ledMs = ledMs;
   }
@@ -35,7 +35,7 @@ export class ConfirmedLead {
     return isAwakeSince && this.#sinceMs <= this.#marginMs;
   }
 
-  /** How long from now on no leader gives up a node that is heard now: another one may lead since the last confirmation. */
+  /** Returns how long a node heard from now is safe from being declared down, even by a newer leader. */
   keptMs(downMs: number): number {
     return downMs - this.#sinceMs;
   }

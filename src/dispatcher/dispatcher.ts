@@ -1,12 +1,13 @@
 /**
- * Who does it now. The dispatcher moves what the state has decided to the nodes, and back:
+ * The dispatcher sends committed assignments to the nodes and proposes their results:
  *
  *   assigned ──► execute ──► node          hello, heartbeat ──► sessions, liveness
- *   finished ◄── finish  ◄── node          (silent for L + margin ──► close-session ──► lost)
+ *   finished ◄── finish  ◄── node          (silent for lease + margin ──► close-session ──► lost)
  *        └────► acknowledge ──► node
  *
- * It is a part of the leader (`scheduler/leader/scheduler-actor.ts`), reads the leader's picture and proposes through it. What to start
- * and when is the scheduler's business, doing it the executors'. What nodes may not have heard is said again by each review.
+ * It runs inside the leader's scheduler actor (`scheduler-actor.ts`), reads the leader's cache and proposes through the
+ * leader. The scheduler decides what starts and when; the executors run it. Messages can be lost, so a periodic review
+ * resends them.
  */
 import type { AskOutcome } from '../actors/actor.ts';
 import type { Log } from '../base/telemetry.ts';
@@ -36,29 +37,28 @@ export interface DispatcherOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly leader: Leader;
-  /** May get lost. `onUnheard` as in `Transport`. */
+  /** Best-effort delivery. For `onUnheard`, see `Transport`. */
   readonly toNode: (node: string, message: ToNode, onUnheard?: () => void) => void;
   readonly toAllNodes: (message: ToNode) => void;
-  /** nodeIds of the cluster's servers, which are members for as long; null while a change of them is not committed. */
+  /** Returns the server ids, or null while a membership change is uncommitted. */
   readonly servers: () => readonly string[] | null;
-  /** nodeIds of those that vote. */
   readonly voters: () => readonly string[];
   readonly leaseMs: number;
   readonly marginMs: number;
 }
 
 const BEAT_MS = 500;
-/** A tick of raft wakes this thread about then, and the beat comes with it. */
+/** Timer slack that lets the beat share a wakeup with a Raft tick. */
 const BEAT_LOOSE_MS = 60;
-/** A new leader calls with each of so many beats, later with every other: who has not heard it does nothing meanwhile. */
+/** Nodes are idle until a new leader's beacon arrives, so it is sent on this many beats, then on every other one. */
 const CALLING_BEATS = 4;
-/** After a session was opened or closed; once for all that change together. */
+/** Delay of the review after a session opens or closes, so that simultaneous changes share one. */
 const REVIEW_MS = 20;
-/** What a node may not have heard is said again after one, two, four … of these. */
+/** Base interval of the exponential backoff for resending orders. */
 const REPEAT_MS = 5_000;
-/** Successes whose children are still to start. With more of them results wait here, and then at their nodes. */
+/** Backpressure: with this many child triggers pending, results wait here and then on their nodes. */
 const TRIGGERS_LEFT_MAX = 100;
-/** Results give way to a crowd that falls due for so long at most, and look again so soon. */
+/** How long results may be deferred in favour of a burst of due jobs, and how often that is rechecked. */
 const RESULTS_HELD_MS = 1_000;
 const RESULTS_AGAIN_MS = 10;
 
@@ -73,12 +73,12 @@ export class Dispatcher implements Dispatching<FromNode> {
   readonly #finishes = new TakenFinishes();
   #isFlushing = false;
   #hasFreedSlots = false;
-  /** Since when results give way to what is due, monotonic; null: they do not. */
+  /** Monotonic time since which results have been deferred, or null if they are not. */
   #heldSinceMs: number | null = null;
   #isHolding = false;
-  /** Not before the picture is complete. */
+  /** False until the leader's cache is loaded, and while a review is scheduled. */
   #mayReview = false;
-  /** Since this server leads. */
+  /** Beats since this server became the leader. */
   #beats = 0;
 
   constructor(options: DispatcherOptions) {
@@ -142,7 +142,7 @@ export class Dispatcher implements Dispatching<FromNode> {
         return this.#flushSoon();
       }
       case 'finish-deferred':
-        // Not acknowledged, so the node sends it again.
+        // Send no acknowledgement, so that the node resends the finish.
         return void this.#finishes.applied(event.execution);
       case 'children-started':
         return this.#flushSoon();
@@ -195,13 +195,13 @@ export class Dispatcher implements Dispatching<FromNode> {
     if (this.#isNews(node)) this.#leader.lookSoon();
   }
 
-  /** Who falls silent says nothing, so all are looked at from time to time. */
+  /** Polls the liveness of all nodes, since a node that goes silent triggers no event. */
   #seeAll(): void {
     const news = this.#leader.picture.roster.rows.filter(({ node }) => this.#isNews(node));
     if (news.length > 0) this.#leader.fillSlots();
   }
 
-  /** Tells the picture whether a node takes work now. True: that has changed. */
+  /** Updates a node's liveness in the leader's cache. Returns true if it changed. */
   #isNews(node: string): boolean {
     const row = this.#sessions.row(node);
     if (row === undefined) return false;
@@ -218,7 +218,7 @@ export class Dispatcher implements Dispatching<FromNode> {
   #flush(): void {
     this.#isFlushing = false;
     this.#outgoing.send((node, executions) => this.#leader.inTurn(() => this.#takeBack(node, executions)));
-    // What gets a slot now shares the batch in the log of the finish that has freed it.
+    // Refill freed slots now, so that the new assignments share a log batch with the finishes that freed them.
     if (this.#hasFreedSlots) this.#leader.fillSlots();
     this.#hasFreedSlots = false;
     if (triggersLeft(this.#options.state) >= TRIGGERS_LEFT_MAX || this.#holdsResults()) return;
@@ -229,7 +229,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     }
   }
 
-  /** Whether more is due than the leader has planned yet, and has slots: then jobs begin first. */
+  /** Whether to defer results because due jobs with free slots are still unplanned. Starting those takes precedence. */
   #holdsResults(): boolean {
     const { picture, nowMs } = this.#leader;
     const monotonicMs = this.#options.clock.monotonic();
@@ -246,7 +246,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     return true;
   }
 
-  /** What surely has not started there may start elsewhere. */
+  /** Handles an order that reached no subscriber: executions that certainly did not start can be reassigned. */
   #takeBack(node: string, executions: readonly string[]): void {
     this.#sessions.unheard(node);
     this.#see(node);
@@ -269,7 +269,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     this.#options.time.report();
     this.#noteShortage();
     this.#seeAll();
-    // A confirmation counts for the margin: the next one must come before, or heartbeats go unanswered.
+    // A confirmation is valid for the margin. The next must arrive before then, or heartbeats go unanswered.
     this.#leader.after(Math.min(BEAT_MS, this.#options.marginMs / 2), () => this.#beat(), BEAT_LOOSE_MS);
   }
 
@@ -290,13 +290,13 @@ export class Dispatcher implements Dispatching<FromNode> {
     if (isNews) this.#callNodes();
   }
 
-  /** A leader that was replaced may not know it for a while: only one that a majority has confirmed lately calls the nodes. */
+  /** Broadcasts the beacon. Requires a recent quorum confirmation, since a deposed leader may not know it yet. */
   #callNodes(): void {
     const { node, toAllNodes } = this.#options;
     toAllNodes({ type: 'beacon', leader: node, term: this.#leader.term });
   }
 
-  /** A full disk ends its server, so one with room leads instead. Where that fails the next review tries again. */
+  /** Transfers leadership if this server's disk is nearly full. If that fails, the next review tries again. */
   #spareLeader(): void {
     const { node, log } = this.#options;
     const heir = this.#shortages.heirOf(node);
@@ -313,7 +313,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     this.#leader.after(REVIEW_MS, () => this.review(false));
   }
 
-  /** Looks at all nodes and all that is open on them: gives up who is silent, and says again what may have got lost. */
+  /** The periodic check: closes the sessions of silent nodes and resends messages that may have been lost. */
   review(isFirst: boolean): void {
     const { roster, open } = this.#leader.picture;
     this.#mayReview = true;
@@ -328,7 +328,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     this.#flushSoon();
   }
 
-  /** Says again what each node may not have heard, and gives up what died with a session. */
+  /** Resends orders for active executions, and finishes those that were abandoned with a session. */
   #repeatOpen(isFirst: boolean): void {
     const { state, toNode } = this.#options;
     const { picture, nowMs } = this.#leader;
@@ -345,7 +345,7 @@ export class Dispatcher implements Dispatching<FromNode> {
         this.#outgoing.cancel(row.node, execution);
       else if (node.session !== row.session) add(reconcile, row.node, { execution, session: row.session });
       else if (!isFirst && !isTimeToRepeat(nowMs - row.assignedMs)) continue;
-      // The order of a deleted job is not sent again: the node says whether it ever came.
+      // The job was deleted, so do not resend the order; ask the node whether it ever arrived.
       else if (rows === undefined) add(reconcile, row.node, { execution, session: row.session });
       else this.#outgoing.execute(row.node, execution);
     }
@@ -356,7 +356,7 @@ export class Dispatcher implements Dispatching<FromNode> {
   }
 }
 
-/** At ages of one, two, four … sweeps: a long run is not spoken of every few seconds. */
+/** True after 1, 2, 4 … 32 intervals and every 32 from then on, so that long runs cause little traffic. */
 function isTimeToRepeat(ageMs: number): boolean {
   const sweeps = Math.floor(ageMs / REPEAT_MS);
   return sweeps >= 1 && ((sweeps & (sweeps - 1)) === 0 || sweeps % 32 === 0);

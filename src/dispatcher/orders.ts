@@ -1,4 +1,4 @@
-/** What the nodes are told with the next flush: what they are to execute, and which of their finishes are in the log. */
+/** Builds and buffers the leader's execute, cancel and acknowledge messages, and tracks undelivered orders. */
 import type { ParentRun } from '../executors/executor.ts';
 import type { ExecuteItem, ToNode } from '../executors/protocol.ts';
 import { parseExecutionId, parseRunId, partsOfRun } from '../jobs/ids.ts';
@@ -16,11 +16,11 @@ import type { State } from '../scheduler/state/state.ts';
 import { ACKNOWLEDGES_PER_MESSAGE, add, chunks, executeBatches } from './batches.ts';
 
 export interface OutgoingOptions {
-  /** The leader. */
+  /** The leader's node id. */
   readonly node: string;
   readonly state: State;
   readonly orders: Orders;
-  /** May get lost. `onUnheard` as in `Transport`. */
+  /** Best-effort delivery. For `onUnheard`, see `Transport`. */
   readonly toNode: (node: string, message: ToNode, onUnheard?: () => void) => void;
 }
 
@@ -39,7 +39,7 @@ export class Outgoing {
     add(this.#executes, node, execution);
   }
 
-  /** It is ended there, or never starts. To be said again until it has ended. */
+  /** Terminates the execution or prevents its start. Must be repeated until the execution has finished. */
   cancel(node: string, execution: string): void {
     add(this.#cancels, node, execution);
   }
@@ -48,7 +48,7 @@ export class Outgoing {
     add(this.#acknowledges, node, execution);
   }
 
-  /** `onUnheard` gives what is called where nobody listened there when these were ordered. */
+  /** Sends all buffered messages. `onUnheard` creates the callback for an order that reaches no subscriber. */
   send(onUnheard: (node: string, executions: readonly string[]) => () => void): void {
     const { node: leader, state, orders, toNode } = this.#options;
     for (const [node, wanted] of this.#executes) {
@@ -75,7 +75,7 @@ export class Outgoing {
     this.#acknowledges.clear();
   }
 
-  /** Asked first: where its order never came the node says so, and refuses it from then on. */
+  /** Sends `reconcile` first: a node that never received the order reports that, and rejects the order from then on. */
   #sendCancel(node: string, execution: string): void {
     const { state, toNode } = this.#options;
     const found = rowsOf(state, execution);
@@ -86,16 +86,16 @@ export class Outgoing {
   }
 }
 
-/** What has found its place in time, be it at the last moment, has so long to get there and begin. */
+/** Minimum time for an order to reach its node and start, even if it was assigned just before its deadline. */
 const ORDER_MS = 1_000;
 
-/** Undefined when the execution has ended, its run is stopped or its job is gone: nothing is to be started then. */
+/** Builds an execution's order. Returns undefined if it has finished, or its run is cancelled or its job deleted. */
 export function executeItem(state: State, execution: string): ExecuteItem | undefined {
   const found = rowsOf(state, execution);
   if (found === undefined || found.run.isStopped === true) return undefined;
   const { row, run, job, attempt } = found;
   const { retries, onLost, retry } = job.job;
-  // A retry or a waiting run starts what the job says now, beside what the run was given.
+  // A retry or a queued run uses the job's current definition, plus the run's own overrides.
   const wanted = run.change === undefined ? job.job : withRunChange(job.job, run.change);
   const config = configWithLimits(wanted);
   const readsSecrets = job.readsSecrets === true || run.readsSecrets === true;
@@ -107,7 +107,7 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     attempt,
     fence: row.fence,
     scheduledAtMs: run.scheduledAtMs,
-    // A node of an earlier build would take the names for the values: so it finds that it has no such executor.
+    // An older node would mistake secret names for their values, so send it an executor name that it will reject.
     executor: named.length > 0 && !knowsSecrets(state, row.node) ? `${wanted.executor} with secrets` : wanted.executor,
     config,
     ...(readsSecrets ? { secrets: sealedSecrets(state, named.slice(0, SECRETS_MAX)) } : {}),
@@ -117,7 +117,7 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     ...(row.tries < retries && isRetriedAfterStop({ retries, onLost, retry }, row.tries + 1)
       ? { isRetried: true }
       : {}),
-    // Small as orders are, what is at its default is left out.
+    // Omit default values to keep orders small.
     ...(job.job.keepOutputBytes === JOB_DEFAULTS.keepOutputBytes ? {} : { keepOutputBytes: job.job.keepOutputBytes }),
     ...(job.job.streams === 'split' ? { isSplit: true } : {}),
     ...(job.job.background === 'end' ? { endsBackground: true } : {}),
@@ -128,7 +128,7 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
   };
 }
 
-/** Of all parents of a run: the results of those that ended last come along. */
+/** Total size of the parent results sent with an order. The most recently finished parents take precedence. */
 const RESULT_BYTES_MAX = 64 * 1024;
 
 function parentRuns(state: State, arrivals: readonly Arrival[]): readonly ParentRun[] {
@@ -143,7 +143,7 @@ function parentRuns(state: State, arrivals: readonly Arrival[]): readonly Parent
     .toReversed();
 }
 
-/** Of a run on one node whose rows are still there. */
+/** Returns the result of a single-target run whose rows still exist. */
 function resultOf(state: State, run: string): string | null {
   const [uid, key] = partsOfRun(run);
   const { targets, attempts } = state.get<RunRow>(keys.run(uid, key)) ?? {};
@@ -155,7 +155,7 @@ function knowsSecrets(state: State, node: string): boolean {
   return (state.get<NodeRow>(keys.node(node))?.knownLevel ?? 1) >= 8;
 }
 
-/** The node opens them, and tells which one is missing. */
+/** Returns the encrypted secrets. The node decrypts them and reports any that are missing. */
 function sealedSecrets(state: State, names: readonly string[]): Readonly<Record<string, string>> {
   const found = names.flatMap((name) => {
     const row = state.get<RecordRow<'secret'>>(keys.record('secret', name));
@@ -165,8 +165,8 @@ function sealedSecrets(state: State, names: readonly string[]): Readonly<Record<
 }
 
 /**
- * Whether another attempt may follow as soon as its node is silent for longer than its lease. The node was told the same when it
- * began, and has ended it by then. So a job that is changed meanwhile changes nothing here.
+ * Whether the execution may be retried as soon as its node's lease has expired. The node received the same flag with
+ * the order and will have terminated the attempt by then, so later edits to the job must not affect the answer.
  */
 export function isTriedAgain(state: State, execution: string): boolean {
   const found = rowsOf(state, execution);
@@ -184,7 +184,7 @@ interface ExecutionRows {
   readonly attempt: number;
 }
 
-/** Of an execution that is open, and whose job is there. */
+/** Returns the rows of an active execution, or undefined if it has finished or its job is deleted. */
 export function rowsOf(state: State, execution: string): ExecutionRows | undefined {
   const parts = parseExecutionId(execution);
   const place = parts === undefined ? undefined : parseRunId(parts.run);
@@ -201,34 +201,35 @@ export function rowsOf(state: State, execution: string): ExecutionRows | undefin
 type Order = 'new' | 'sent' | 'unheard';
 
 /**
- * Which executions surely never started, because their order reached nobody: the transport says so where a process has just
- * died. They start elsewhere at once, instead of being lost with their node.
+ * Tracks the executions that certainly never started because their order reached no subscriber, which the transport
+ * reports when a node's process has just died. They are reassigned at once instead of being lost with the node.
  *
- * It holds only for an order that this leader alone has sent, and once. So it must have assigned the execution itself, and
- * raft takes the execution's end in the same term only: else another leader may have sent the same order meanwhile. And once
- * that is said, the order is never sent again: the end is on its way through the log, or comes with the next review.
+ * That is certain only for an order sent exactly once, by this leader. So this leader must have made the assignment
+ * itself, and Raft accepts the resulting finish only in the same term; otherwise another leader might have resent the
+ * order. An order marked as undelivered is never sent again: its finish is already proposed, or the next review
+ * proposes it.
  */
 export class Orders {
   readonly #orders = new Map<string, Order>();
 
-  /** By an entry of this leader's own term. */
+  /** Records an assignment made in this leader's own term. */
   assigned(execution: string): void {
     this.#orders.set(execution, 'new');
   }
 
-  /** Gives those that may be sent, and takes them for sent. */
+  /** Returns the executions whose orders may be sent, and marks them as sent. */
   send(executions: readonly string[]): readonly string[] {
     return executions.filter((execution) => {
       const order = this.#orders.get(execution);
       if (order === 'unheard') return false;
-      // Twice: one of the two may have been heard.
+      // Stop tracking an order that is sent twice, since either copy may have arrived.
       if (order === 'new') this.#orders.set(execution, 'sent');
       else this.#orders.delete(execution);
       return true;
     });
   }
 
-  /** The message that carried them reached nobody. Gives those that have surely not started. */
+  /** Records that an order reached no subscriber. Returns the executions that certainly did not start. */
   unheard(executions: readonly string[]): readonly string[] {
     return executions.filter((execution) => {
       if (this.#orders.get(execution) !== 'sent') return false;
@@ -245,7 +246,7 @@ export class Orders {
     this.#orders.delete(execution);
   }
 
-  /** Only these are open: of a deleted job nobody hears the end. */
+  /** Drops executions that are no longer active. Those of a deleted job produce no finish event. */
   keep(open: { has(execution: string): boolean }): void {
     for (const execution of this.#orders.keys()) if (!open.has(execution)) this.#orders.delete(execution);
   }

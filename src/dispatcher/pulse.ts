@@ -1,24 +1,25 @@
 /**
- * When each node was last heard, by the leader's monotonic clock. Strangers are kept for a moment only. While the leader
- * itself stands still (a machine that has no time for it, a container that is paused) it hears nobody, and nobody is silent.
+ * The leader's failure detector: tracks when each node was last heard from, on the monotonic clock. Unregistered nodes
+ * are kept only briefly. Time during which the leader itself was stalled (CPU starvation, a paused container) is not
+ * counted as silence.
  */
 
 export interface PulseLimits {
-  /** Heard within this: gets work. */
+  /** A node heard from within this time receives work. */
   readonly liveMs: number;
-  /** So long a new leader expects to hear a node at any moment. */
+  /** How long a new leader expects to hear from a node at any moment. */
   readonly awaitedMs: number;
-  /** Silent for longer: its session is closed. L plus margin. */
+  /** A node that is silent for longer has its session closed. Equals the lease plus the margin. */
   readonly downMs: number;
 }
 
-/** Whoever leads looks up every half second; a longer pause was a standstill. */
+/** The leader wakes every 500 ms, so a gap longer than this is a stall. */
 const AWAKE_MS = 1_000;
 
 export class Pulse {
   readonly #limits: PulseLimits;
   readonly #heardMs = new Map<string, number>();
-  /** Not heard since nobody listened there. */
+  /** Nodes that have been silent since a message to them reached no subscriber. */
   readonly #unheard = new Set<string>();
   #sinceMs = 0;
   #awakeMs = 0;
@@ -27,7 +28,7 @@ export class Pulse {
     this.#limits = limits;
   }
 
-  /** A new leader gives everybody the time to be heard. */
+  /** Restarts all timeouts, so that every node has time to contact a new leader. */
   restart(nowMs: number): void {
     this.#heardMs.clear();
     this.#unheard.clear();
@@ -35,7 +36,7 @@ export class Pulse {
     this.#awakeMs = nowMs;
   }
 
-  /** To be called before anything else of this moment. Tells whether this leader stood still until now. */
+  /** Call first on every wakeup. Returns true if the leader was stalled. */
   awake(nowMs: number): boolean {
     const stoodMs = nowMs - this.#awakeMs - AWAKE_MS;
     this.#awakeMs = nowMs;
@@ -50,7 +51,7 @@ export class Pulse {
     this.#unheard.delete(node);
   }
 
-  /** Only its liveness ends: whether it is down is for time to say. */
+  /** Marks a node as not live. Only the timeout can declare it down. */
   unheard(node: string): void {
     if (this.#heardMs.has(node)) this.#unheard.add(node);
   }
@@ -68,7 +69,7 @@ export class Pulse {
     return nowMs - (this.#heardMs.get(node) ?? this.#sinceMs) > this.#limits.downMs;
   }
 
-  /** Drops those who are not registered, but for who was heard just now: its session may be about to be opened. */
+  /** Drops unregistered nodes, except recently heard ones whose session may be about to open. */
   keep(registered: ReadonlySet<string>, nowMs: number): void {
     for (const [node, heardMs] of this.#heardMs) {
       if (registered.has(node) || nowMs - heardMs <= this.#limits.downMs) continue;

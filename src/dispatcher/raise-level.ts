@@ -7,13 +7,13 @@ import type { State } from '../scheduler/state/state.ts';
 import type { Sessions } from './sessions.ts';
 
 export interface RaiseOptions {
-  /** nodeIds; null while a change of them is not committed. */
+  /** Returns the server ids, or null while a membership change is uncommitted. */
   readonly servers: () => readonly string[] | null;
   readonly state: State;
   readonly log: Pick<Log, 'info'>;
 }
 
-/** Proposes a higher feature level once every server runs a build that knows more than the cluster does. */
+/** Proposes a higher feature level once every server runs a build that supports it. */
 export function raiseLevel({ servers, state, log }: RaiseOptions, sessions: Sessions, leader: Leader): void {
   const rows = servers()?.map((server) => sessions.row(server)) ?? [];
   const common = commonLevel(rows, (row) => sessions.isPresent(row));
@@ -31,13 +31,13 @@ export function raiseLevel({ servers, state, log }: RaiseOptions, sessions: Sess
 
 interface CommonLevel {
   readonly level: number;
-  /** Of a server that knows no higher one. */
+  /** The version of a server that supports no higher level. */
   readonly version: string;
 }
 
 /**
- * The highest feature level that all servers know. Null while one of them has not said what it knows or is not heard: it may be
- * coming back with an older build.
+ * Returns the highest feature level that all servers support. Returns null while any server is unregistered or
+ * unreachable, because it may come back with an older build.
  */
 function commonLevel(
   servers: readonly (NodeRow | undefined)[],

@@ -1,10 +1,10 @@
 /**
- * Who is a member, who lives, and who has gone. A node's session is opened by its hello and closed when it leaves or
- * was silent for too long; one that drains stays a member and gets nothing new; an agent or a removed server that has
- * been gone for long is forgotten. All of it is proposed: the registry changes when the entry is applied.
+ * Manages node sessions and liveness on the leader. A node's `hello` opens its session, which closes when the node
+ * leaves or stays silent for too long. A draining node keeps its session but receives no new work. Agents and removed
+ * servers that have long been gone are forgotten. Every change is proposed, and takes effect when its entry is applied.
  *
- *   hello ──► open-session ──► welcome     leave ──► close-session ──► left     gone for long ──► forget-nodes
- *   heartbeat ──► welcome, if the lease wants it     silent ──► close-session
+ *   hello ──► open-session ──► welcome     leave ──► close-session ──► left     long gone ──► forget-nodes
+ *   heartbeat ──► welcome, if the lease needs renewing     silent ──► close-session
  */
 import { rateLimited } from '../base/rate-limited.ts';
 import type { Log } from '../base/telemetry.ts';
@@ -20,23 +20,23 @@ import type { State } from '../scheduler/state/state.ts';
 import { Pulse } from './pulse.ts';
 
 export interface SessionsOptions {
-  /** The leader. */
+  /** The leader's node id. */
   readonly node: string;
   readonly state: State;
   readonly clock: Clock;
   readonly time: ClusterTime;
   readonly log: Log;
-  /** Silent for longer, a node is given up. */
+  /** A node that is silent for longer is declared down. */
   readonly downMs: number;
-  /** Whether no other leader can have given up a node by the end of a lease that begins now. */
+  /** Whether it is safe to grant a lease now: no other leader could declare the node down before it expires. */
   readonly mayGrant: () => boolean;
-  /** How long no leader gives up a node that is heard now. */
+  /** Returns how long a node heard from now is safe from being declared down by any leader. */
   readonly keptMs: () => number;
-  /** May get lost. */
+  /** Best-effort delivery. */
   readonly toNode: (node: string, message: ToNode) => void;
-  /** Whether it belongs to the servers of the cluster, gone or not. */
+  /** Whether the node is one of the cluster's servers, reachable or not. */
   readonly isServer: (node: string) => boolean;
-  /** May come to nothing. */
+  /** The proposal may be dropped. */
   readonly propose: (command: Command) => void;
 }
 
@@ -45,9 +45,9 @@ type Happened<Type extends StateEvent['type']> = Extract<StateEvent, { readonly 
 
 interface Opening {
   readonly boot: number;
-  /** When the node sent the newest word that was heard meanwhile, by its own clock. */
+  /** When the node sent its latest `hello` or heartbeat, on its own clock. */
   readonly sentAtMs: number;
-  /** Then it is proposed again. */
+  /** After this time, `open-session` is proposed again. */
   readonly untilMs: number;
 }
 
@@ -57,22 +57,22 @@ interface Closing {
   readonly proposedMs: number;
 }
 
-/** A node that was silent for so long gets nothing new: two and a half heartbeats. */
+/** A node that is silent for this long (2.5 heartbeats) receives no new work. */
 const LIVE_MS = 2_500;
-/** Each beacon calls those that a new leader has not heard: three of them. */
+/** Three beacons, each of which prompts nodes to contact a new leader. */
 const AWAITED_MS = 1_500;
 const OPENING_MS = 1_000;
 const LOSSES_PER_MINUTE = 20;
-/** A node that leaves says it every 200 ms, and waits for 1.5 s. */
+/** Minimum interval between proposals for one `leave`. The node repeats it every 200 ms and waits for 1.5 s. */
 const LEAVING_AGAIN_MS = 450;
-/** How long a node is shown that has left, and one that was given up (as Serf does). */
+/** How long a node stays listed after it has left or failed (as in Serf). */
 const LEFT_KEPT_MS = 10 * 60_000;
 const FAILED_KEPT_MS = 24 * 3_600_000;
-/** One that is drained: it must still be so when its machine has been repaired. */
+/** A drained node is kept longer, so that it is still drained when its machine returns from repair. */
 const DRAINED_KEPT_MS = 7 * 24 * 3_600_000;
-/** The rest follows with the next review. */
+/** The next review forgets the rest. */
 const FORGOTTEN_PER_COMMAND = 100;
-/** In a larger cluster the others follow with their heartbeats. */
+/** In a larger cluster, the remaining nodes' executors are recorded at their next heartbeat. */
 const NOTED_AT_ONCE = 100;
 
 export class Sessions {
@@ -80,16 +80,16 @@ export class Sessions {
   readonly #pulse: Pulse;
   /** Nodes whose session is being opened. */
   readonly #opening = new Map<string, Opening>();
-  /** Nodes whose session is being closed. Its entry may be on its way, so nothing they say keeps it open. */
+  /** Nodes whose session is being closed. The entry may be in flight, so no message from them can keep it open. */
   readonly #closing = new Map<string, Closing>();
-  /** Boots that start nothing any more, by node. */
+  /** The incarnation of each node that is draining. */
   readonly #draining = new Map<string, number>();
-  /** What nodes have said that they have, by node: below level 7 no row can say it. */
+  /** The executors that each node has reported. Below feature level 7, rows cannot store them. */
   readonly #executors = new Map<string, readonly string[]>();
-  /** Nodes whose disks could not take what comes of new work. */
+  /** Nodes with too little disk space to store the results of new work. */
   readonly #full = new Set<string>();
 
-  /** Where NATS was away for long, all nodes are given up together. */
+  /** Rate-limited, because a long NATS outage closes all sessions at once. */
   readonly #losses: Pick<Log, 'warn'>;
 
   constructor(options: SessionsOptions) {
@@ -98,7 +98,7 @@ export class Sessions {
     this.#pulse = new Pulse({ liveMs: LIVE_MS, awaitedMs: AWAITED_MS, downMs: options.downMs });
   }
 
-  /** This server leads from now on, or no longer: what belongs to an older term is void. */
+  /** Discards all state from the previous term when this server gains or loses leadership. */
   restart(): void {
     this.#opening.clear();
     this.#closing.clear();
@@ -108,7 +108,7 @@ export class Sessions {
     this.#pulse.restart(this.#monotonicMs);
   }
 
-  /** Before anything that is done now. Tells whether this leader stood still until then. */
+  /** Call first on every wakeup. Returns true if the leader was stalled. */
   awake(): boolean {
     return this.#pulse.awake(this.#monotonicMs);
   }
@@ -116,7 +116,7 @@ export class Sessions {
   hello(message: Said<'hello'>): void {
     const { node, boot, sentAtMs } = message;
     const row = this.row(node);
-    // A late hello, or a copied directory: no proof that the newer boot lives, and not worth an entry.
+    // Ignore a delayed hello, or one from a copied directory: it does not show that the current incarnation is alive.
     if (row !== undefined && (row.boot > boot || isOver(row, boot))) return;
     const isOpen = row?.isOpen === true && row.boot === boot;
     if (isOpen && this.#isClosing(row)) return;
@@ -141,7 +141,7 @@ export class Sessions {
     if (row === undefined || row.session > session || (row.session === session && !row.isOpen)) {
       return this.#sayLeft(node, boot, session);
     }
-    // A session that is not known here: whoever opened it leads now.
+    // An unknown session must have been opened by a newer leader.
     if (row.session !== session || row.boot !== boot) return;
     this.#draining.set(node, boot);
     const closing = this.#closing.get(node);
@@ -150,7 +150,7 @@ export class Sessions {
     this.#close(row, true);
   }
 
-  /** Proof of life, whatever else it is. */
+  /** Records any message from a node as a sign of life. */
   heard(node: string): void {
     this.#pulse.heard(node, this.#monotonicMs);
   }
@@ -161,7 +161,7 @@ export class Sessions {
     const opening = this.#opening.get(node);
     if (opening === undefined || opening.boot > boot) return;
     this.#opening.delete(node);
-    // Opened for an earlier leader: the node's next hello is answered.
+    // If an earlier leader proposed the session, the node's next hello gets the welcome instead.
     if (opening.boot === boot) this.#welcome({ node, boot, session }, opening.sentAtMs);
   }
 
@@ -180,17 +180,17 @@ export class Sessions {
     this.#draining.delete(node);
   }
 
-  /** Nobody listens there: no more work, until it is heard again. */
+  /** Assigns no more work to a node that had no subscriber, until it is heard from again. */
   unheard(node: string): void {
     this.#pulse.unheard(node);
   }
 
-  /** It takes work. */
+  /** Whether the node can take work. */
   isLive(row: NodeRow): boolean {
     return this.isPresent(row) && !this.#full.has(row.node);
   }
 
-  /** It is heard, and is not about to stop. */
+  /** Whether the node is reachable and not about to stop. */
   isPresent(row: NodeRow): boolean {
     return (
       row.isOpen &&
@@ -200,45 +200,45 @@ export class Sessions {
     );
   }
 
-  /** It has too little room on its disk to take work. */
+  /** Whether the node has too little disk space to take work. */
   isFull(row: NodeRow): boolean {
     return row.isOpen && this.#full.has(row.node);
   }
 
-  /** The leader itself starts nothing any more: it is about to stop. */
+  /** Whether the leader's own node is draining. */
   get isStopping(): boolean {
     const { node } = this.#options;
     const boot = this.#draining.get(node);
     return boot !== undefined && boot === this.row(node)?.boot;
   }
 
-  /** This leader is too new to know whether it lives. */
+  /** Whether this leader was elected too recently to know if the node is alive. */
   isAwaited(row: NodeRow): boolean {
     return row.isOpen && !this.#isClosing(row) && this.#pulse.isAwaited(row.node, this.#monotonicMs);
   }
 
-  /** Looks at all who are registered: gives up those who are silent. */
+  /** Closes the sessions of all silent nodes. */
   closeSilent(rows: readonly NodeRow[]): void {
     for (const row of rows) {
       const closing = this.#closing.get(row.node);
       const isClosing = closing?.session === row.session;
-      // What is being closed and was not yet may have come to nothing: it is proposed again.
+      // An earlier `close-session` may have been dropped, so propose it again.
       if (!row.isOpen || !(isClosing || this.#pulse.isDown(row.node, this.#monotonicMs))) continue;
       this.#close(row, isClosing && closing.hasLeft);
     }
     this.#keep(new Set(rows.map((row) => row.node)));
   }
 
-  /** `busy` are nodes on which executions are open, read after the rows. */
+  /** Forgets long-gone nodes. `busy` lists the nodes with active executions, and must be read after `rows`. */
   forgetGone(rows: readonly NodeRow[], busy: ReadonlySet<string>): void {
     const nowMs = this.#nowMs;
     const gone: Target[] = [];
     const present = openNames(rows);
     for (const { node, name, session, isOpen, closedMs, hasLeft, isDrained } of rows) {
       if (isOpen || this.#options.isServer(node) || busy.has(node)) continue;
-      // Rows of earlier builds do not say since when: they have been gone for long enough.
+      // Rows from older builds have no `closedMs`; treat them as long gone.
       const goneMs = nowMs - (closedMs ?? 0);
-      // Another node has its name: it was replaced, or started anew without its disk, and never comes back.
+      // If another node uses its name, it was replaced or restarted with an empty disk, and will never return.
       const isReplaced = present.has(name);
       const keptMs = isDrained ? DRAINED_KEPT_MS : hasLeft ? LEFT_KEPT_MS : FAILED_KEPT_MS;
       if (isReplaced || goneMs > keptMs) gone.push({ node, session });
@@ -264,7 +264,8 @@ export class Sessions {
     declared: Omit<Extract<Command, { type: 'open-session' }>, 'type' | 'nowMs'>,
     { sentAtMs, isDraining, executors = declared.executors }: Said<'hello'> | Said<'heartbeat'>,
   ): void {
-    // It starts nothing any more, and its results are taken without a session. But only a session says which server has a worker.
+    // A draining node starts nothing, and its results need no session. A worker still needs one, to record its hosting
+    // server.
     if (isDraining && declared.via === undefined) return;
     const { node, boot, name, isServer, tags, slots, version, knownLevel = 1, address } = declared;
     const { machine, outlivedMs, via } = declared;
@@ -286,7 +287,7 @@ export class Sessions {
     this.#options.propose({ type: 'open-session', nowMs: this.#nowMs, ...self, ...way, ...outlived });
   }
 
-  /** The entry that lets rows say it is in the log: jobs need not wait for the next heartbeats. */
+  /** Records the known executors once feature level 7 is in the log, so that jobs need not wait for heartbeats. */
   levelRaised(rows: readonly NodeRow[]): void {
     const left = rows.filter(({ isOpen, node, executors }) => isOpen && !executors && this.#executors.has(node));
     for (const { node, session } of left.slice(0, NOTED_AT_ONCE)) {
@@ -295,7 +296,7 @@ export class Sessions {
     }
   }
 
-  /** Also of a session that was opened before the cluster could store them. Until the entry is applied it may be proposed twice. */
+  /** Records a changed or missing executor list. It may be proposed more than once before the entry is applied. */
   #noteExecutors({ node, session, executors: known }: NodeRow, { executors }: NodeState): void {
     if (executors === undefined || !isAtLevel(this.#options.state, 7) || executors.join() === known?.join()) return;
     this.#options.propose({ type: 'note-executors', nowMs: this.#nowMs, node, session, executors });
@@ -306,12 +307,12 @@ export class Sessions {
     this.#options.propose({ type: 'close-session', nowMs: this.#nowMs, node, session, hasLeft });
   }
 
-  /** Its close-session is on its way: to be answered now would let it start what is about to be given up. */
+  /** Whether `close-session` is in flight. A lease now would start attempts that are about to be declared lost. */
   #isClosing({ node, session }: NodeRow): boolean {
     return this.#closing.get(node)?.session === session;
   }
 
-  /** `sentAtMs` is when the node sent what this answers. Without an answer it says the same again. */
+  /** Grants a lease from `sentAtMs`, when the node sent its message. Without an answer, the node sends it again. */
   #welcome({ node, boot, session }: Pick<NodeRow, 'node' | 'boot' | 'session'>, sentAtMs: number): void {
     if (!this.#options.mayGrant()) return;
     const [leader, nowMs] = [this.#options.node, this.#nowMs];
@@ -323,7 +324,7 @@ export class Sessions {
     this.#options.toNode(node, { type: 'left', boot, session });
   }
 
-  /** Drops what is noted about nodes that are neither registered nor getting a session. */
+  /** Drops the in-memory state of nodes that are neither registered nor opening a session. */
   #keep(registered: ReadonlySet<string>): void {
     this.#pulse.keep(registered, this.#monotonicMs);
     for (const notes of [this.#closing, this.#draining, this.#executors, this.#full])
@@ -343,12 +344,12 @@ export class Sessions {
   }
 }
 
-/** This boot has left, for good: what it says now was sent before. */
+/** Whether this incarnation has left permanently, in which case any message from it is a delayed one. */
 function isOver(row: NodeRow, boot: number): boolean {
   return row.hasLeft && row.boot === boot;
 }
 
-/** Names that nodes have which are there: one that is gone under such a name was replaced. */
+/** Returns the names of the nodes with an open session. A departed node with one of these names has been replaced. */
 export function openNames(nodes: readonly NodeRow[]): ReadonlySet<string> {
   return new Set(nodes.filter(({ isOpen }) => isOpen).map(({ name }) => name));
 }

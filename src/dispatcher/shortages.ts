@@ -1,7 +1,7 @@
 /**
- * How much room the servers have on their disks, as the leader hears it with their heartbeats, and what that means for the
- * cluster: it has what a majority has at least. So one full server stops nobody, and a majority that is nearly full is
- * spared before the log and the state have nowhere to go.
+ * Derives the cluster's disk space status from the voters' heartbeats: the best status that a quorum meets. So one full
+ * server blocks nothing, but if a quorum is nearly full, the cluster refuses work before the log and the state run out
+ * of space.
  */
 import type { Log } from '../base/telemetry.ts';
 import type { Clock } from '../base/time.ts';
@@ -11,9 +11,8 @@ import type { Shortage } from '../store/shortage.ts';
 export interface ShortagesOptions {
   readonly clock: Pick<Clock, 'monotonic'>;
   readonly log: Pick<Log, 'info' | 'warn'>;
-  /** nodeIds of those that vote. */
   readonly voters: () => readonly string[];
-  /** Undefined: it has no session yet, and counts once it has. */
+  /** Returns undefined for a node without a session, which is ignored until it has one. */
   readonly nameOf: (node: string) => string | undefined;
 }
 
@@ -22,25 +21,25 @@ interface Heard {
   readonly atMs: number;
 }
 
-/** Whoever was silent for ten heartbeats has no room at all. */
+/** A server that has been silent for ten heartbeats counts as having no space. */
 const HEARD_MS = 10_000;
-/** An heir that is dead costs some time without writes: it was heard two heartbeats ago at most. */
+/** A successor must have been heard from this recently: a transfer to a dead server blocks writes for a while. */
 const HEIR_HEARD_MS = 2_500;
-/** A new leader has heard all who live by then. */
+/** By this time a new leader has heard from all live servers. */
 const SETTLE_MS = 3_000;
 
 export class Shortages {
   readonly #options: ShortagesOptions;
   readonly #heard = new Map<string, Heard>();
   #sinceMs = 0;
-  /** In the log. */
+  /** The status that was last logged. */
   #told: ClusterShortage | null = null;
 
   constructor(options: ShortagesOptions) {
     this.#options = options;
   }
 
-  /** This server leads from now on, or no longer. */
+  /** Call when this server gains or loses leadership. */
   restart(): void {
     this.#heard.clear();
     this.#sinceMs = this.#options.clock.monotonic();
@@ -53,8 +52,8 @@ export class Shortages {
   }
 
   /**
-   * Who should lead instead of this server, whose disk is nearly full: another one that has room. Undefined: nobody has, or
-   * this one has enough. So no two servers without room hand the leadership to and fro.
+   * If the leader's disk is nearly full, returns a voter with enough space to take over. Otherwise, or if there is
+   * none, returns undefined, so two full servers never pass leadership back and forth.
    */
   heirOf(leader: string): string | undefined {
     const { clock, voters } = this.#options;
@@ -66,13 +65,13 @@ export class Shortages {
     });
   }
 
-  /** What is to be noted in place of `noted`; undefined: nothing new. */
+  /** Returns the status that should replace `noted`, or undefined if there is no change. */
   news(noted: ClusterShortage | null): ClusterShortage | null | undefined {
     const found = this.#find();
     return found === undefined || isSameShortage(found, noted) ? undefined : found;
   }
 
-  /** Says what is noted, once; an operator must act on it. */
+  /** Logs the recorded status whenever it changes, because an operator must act on it. */
   report(noted: ClusterShortage | null): void {
     const { log } = this.#options;
     if (isSameShortage(noted, this.#told)) return;
@@ -117,8 +116,8 @@ function gradeOf(shortage: Shortage | null): number {
 }
 
 /**
- * What a majority is off at worst, of those that were heard. Undefined: too few were, or one that will be heard in a moment
- * may say otherwise.
+ * Returns the best grade that a quorum of voters meets. Returns undefined if too few have reported, or if the leader is
+ * new and a missing report could change the result.
  */
 function gradeOfMost(heard: readonly number[], voters: number, isSettled: boolean): number | undefined {
   const quorum = Math.floor(voters / 2) + 1;

@@ -1,6 +1,6 @@
 /**
- * What comes from other nodes, and the actor that receives it. Each type of message has a row here, or this file does not compile. A
- * type that only a newer build knows is dropped, and the log says so.
+ * Routes incoming frames from other nodes to the actor that handles them. Every message type needs an entry here, or
+ * this file does not compile. Types known only to newer builds are dropped and logged.
  */
 import type { ActorSystem } from '../actors/system.ts';
 import { rateLimited } from '../base/rate-limited.ts';
@@ -22,7 +22,7 @@ import type { StateNotesFrame } from '../scheduler/storage/comparison-actor.ts';
 import type { Consensus } from './consensus.ts';
 import type { Work } from './work.ts';
 
-/** The two sides of a node. Null: the side receives its frames on another thread, or there is none. */
+/** The two sides of a node. A side is null if the node lacks it or if it receives its frames on another thread. */
 export interface Doors {
   readonly consensus: Pick<Consensus, 'raft' | 'scheduler' | 'forwards' | 'comparison'> | null;
   readonly work: Pick<Work, 'executor' | 'output' | 'workers'> | null;
@@ -45,14 +45,14 @@ export function receiveArrivals(
   transport.onUnreachable((node) => doors.consensus?.raft.send({ type: 'unreachable', node }));
 }
 
-/** Gives the type of a message that nobody here knows. */
+/** Delivers a frame. Returns its message type if that type is unknown. */
 function route(doors: Doors, { channel, from, body }: Arrival): string | undefined {
   if (channel === 'raft' || channel === 'bulk') {
     doors.consensus?.raft.send({ type: 'frame', from, channel, body });
     return undefined;
   }
   const message = decodeFrame(body) as { readonly type?: unknown } | undefined;
-  // A damaged frame is a lost one.
+  // Treat a corrupt frame as lost.
   if (typeof message?.type !== 'string') return undefined;
   const receive = RECEIVERS[channel].get(message.type);
   if (receive === undefined) return message.type.slice(0, TYPE_LENGTH_MAX);
@@ -113,13 +113,13 @@ const WORK: Rows<
   part: ({ work }, answer) => work?.output?.send(answer),
 };
 
-/** Maps, since other nodes name the types. */
+/** Maps rather than objects, because the keys are untrusted input. */
 const work = new Map<string, Receive<never>>(Object.entries(WORK));
 const RECEIVERS: Readonly<Record<Exclude<Channel, 'raft' | 'bulk'>, ReadonlyMap<string, Receive<never>>>> = {
   report: new Map(Object.entries(REPORTS)),
   forward: new Map(Object.entries(FORWARDS)),
   exec: work,
   leader: work,
-  // The hall receives these.
+  // Handled by discovery.
   alive: new Map(),
 };

@@ -1,4 +1,4 @@
-/** The consensus side on the thread of its node. `consensus-thread.ts` puts it on one of its own. */
+/** Runs the consensus side on the node's own thread. `consensus-thread.ts` runs it on a worker thread instead. */
 
 import type { ActorRef } from '../actors/actor.ts';
 import type { ActorSystem } from '../actors/system.ts';

@@ -1,6 +1,7 @@
 /**
- * The consensus side on a worker thread: this file is the main thread's end, `consensus.worker.ts` the other. Raft,
- * state, scheduler and dispatcher live there, so that nothing that clients or runs do here holds up a heartbeat.
+ * The main thread's handle on the consensus thread, whose entry point is `consensus.worker.ts`. Raft, the state
+ * machine, the scheduler and the dispatcher run there, so that API requests and jobs on the main thread cannot delay a
+ * heartbeat.
  */
 import type { ActorRef } from '../actors/actor.ts';
 import { askPromise } from '../actors/ask.ts';
@@ -22,32 +23,32 @@ export interface ConsensusThreadConfig {
   readonly self: Self;
   readonly timing: Timing;
   readonly directory: string;
-  /** Null on a node that is a cluster of its own. */
+  /** Null on a standalone node. */
   readonly nats: NatsWay | null;
 }
 
 const METRICS_MS = 1_000;
 
 /**
- * After a crash all rows of the state are added up first: some 15 s for each million runs, and more on a slow disk. A thread that fails
- * says so by itself.
+ * Effectively unlimited. After a crash, startup verifies every row of the state, which takes about 15 s per million
+ * runs and longer on a slow disk. A thread that fails reports that itself.
  */
 const START_DEADLINE_MS = 7 * 24 * 3_600_000;
 
-/** Asks for the thread's metrics, in the Prometheus text format. */
+/** Requests the thread's metrics in the Prometheus text format. */
 export interface MetricsMessage {
   readonly type: 'metrics';
 }
 
-/** For what the thread has beside its actors. */
+/** Control messages for the thread itself. */
 export type ThreadMessage =
   | { readonly type: 'log-level'; readonly level: LogLevel }
-  /** Its connections go on at another server of NATS. */
+  /** Moves the thread's connections to another NATS server. */
   | { readonly type: 'other-nats' };
 
 export interface ConsensusThread {
   readonly place: NonNullable<Platform['placeConsensus']>;
-  /** Both threads' texts; a thread that does not answer shows as `carillon_thread_up 0`. */
+  /** Merges the metrics of both threads. An unresponsive thread is reported as `carillon_thread_up 0`. */
   metricsText(mainText: () => Promise<string>): Promise<string>;
   setLogLevel(level: LogLevel): void;
   tryOtherNats(): void;
@@ -87,7 +88,7 @@ export function consensusThread(options: {
         follow: (progress) => reader.follow(progress.storageName),
         transfer: (timeoutMs) => transferLeadership(thread.link.ref('raft'), timeoutMs),
         async stop() {
-          // What this thread reads with belongs to the other one.
+          // The consensus thread owns the database that this thread reads, so let pending reads finish first.
           await untilNoNativeWork();
           await thread.stop();
         },
@@ -112,7 +113,7 @@ export function consensusThread(options: {
   };
 }
 
-/** A second handle on the state; when a snapshot has moved it, the new place is opened and the old one closed. */
+/** Opens a second handle on the state for reads, and reopens it when a snapshot replaces the storage. */
 async function openReader({
   disk,
   onStopProcess,
@@ -123,7 +124,7 @@ async function openReader({
   const opened = await openCurrentState(disk);
   let name = opened.name;
   let storage = opened.storage;
-  /** Moves happen one after another. */
+  /** Serializes the switches. */
   let following = Promise.resolve();
   return {
     storage: () => storage,

@@ -1,7 +1,7 @@
-/** The worker of the consensus thread, which can load its code while the main thread still loads that of the node. */
+/** Starts the consensus thread early, so that it loads its modules while the main thread is still loading its own. */
 import { startThreadWorker, type ThreadWorker } from '../actors/worker-thread.ts';
 
-/** By this name the actors of the main thread find those of this one. */
+/** The name by which main-thread actors address this thread. */
 export const THREAD = 'consensus';
 export const ENTRY = new URL('./consensus.worker.js', import.meta.url);
 
@@ -11,7 +11,7 @@ export function startWorkerEarly(): void {
   early = startThreadWorker({ name: THREAD, entry: ENTRY, peer: 'main' });
 }
 
-/** For the first node of the process that asks. */
+/** Returns the prestarted thread to the first caller only. */
 export function takeEarlyWorker(): ThreadWorker | undefined {
   const worker = early;
   early = undefined;

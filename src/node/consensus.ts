@@ -1,6 +1,6 @@
 /**
- * The consensus side of a server: log and state, and the actors that agree, schedule and dispatch. It is put together here
- * on whatever thread the plan says; production and the simulator differ only in what is handed in.
+ * Assembles the consensus side of a server: the Raft log, the state, and the Raft, scheduler and dispatcher actors. It
+ * can run on any thread. Production and the simulator differ only in the options they pass.
  */
 import { type ActorRef, UNREFUSED } from '../actors/actor.ts';
 import type { ActorSystem } from '../actors/system.ts';
@@ -55,21 +55,18 @@ export interface ConsensusOptions {
   readonly system: ActorSystem;
   readonly disk: Disk;
   readonly zones: Zones;
-  /** Null on a node that is a cluster of its own. */
+  /** Null on a standalone node. */
   readonly transport: Transport | null;
-  /** Of this node, wherever it lives. */
+  /** This node's executor actor, which may be on another thread. */
   readonly executor: ActorRef<ExecutorMessage, ExecutorAnswer>;
-  /** Hears progress; answers clients on this node. */
+  /** Receives progress updates and serves this node's API clients. */
   readonly backend: ActorRef<Progress | EventsMessage | ConfigurationMessage, unknown>;
-  /** Of this node: while it leads, it tells people and programs of their jobs. */
+  /** Sends job notifications while this node is the leader. */
   readonly messenger: MessengerRef;
   readonly probes?: ConsensusProbes;
 }
 
-/**
- * What only a simulator sets: a log that is compacted early, hasty elections, nodes called by their ids, a look at each
- * applied entry.
- */
+/** Simulator hooks: early log compaction, faster elections, node ids as names, a callback per applied entry. */
 export interface ConsensusProbes {
   readonly raft?: Pick<RaftActorOptions, 'keepEntries' | 'logBytesMax' | 'limits'> &
     Partial<Pick<RaftActorOptions, 'nameOf'>>;
@@ -84,14 +81,11 @@ export interface Consensus {
   readonly comparison: ActorRef<ComparisonMessage>;
   readonly stateActor: ActorRef<StateMessage, StoredAnswer>;
   readonly state: State;
-  /** After the actors have stopped: writes what is applied, and notes that everything is in order, where it is. */
+  /** Flushes the state and, if that succeeds, records a clean shutdown. Call it after the actors have stopped. */
   stop(): Promise<void>;
 }
 
-/**
- * Opens log and state and starts the actors over them. Throws `storage-failed`, and
- * `directory-unusable` where another start would not help.
- */
+/** Opens the log and state and starts the actors. Throws `storage-failed` or, if permanent, `directory-unusable`. */
 export async function startConsensus(options: ConsensusOptions): Promise<Consensus> {
   const { self, timing, system, disk, zones, transport, executor, backend, messenger, probes = {} } = options;
   const { onApplied } = probes;
@@ -127,7 +121,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
     node === self.node ? self.name : (state.get<NodeRow>(keys.node(node))?.name ?? node.slice(0, 8));
   let configuration: ConfigurationMessage | null = null;
   const time = new ClusterTime({ node: self.node, voters: self.voters, clock, log, metrics });
-  // The actors know each other in a ring: those made later are looked up when they are needed.
+  // The actors refer to each other in a cycle, so those created later are looked up lazily.
   const refs = {} as { -readonly [Name in 'raft' | 'scheduler' | 'calls']: Consensus[Name] };
   const comparison = system.spawn<ComparisonMessage>({
     name: 'comparison',
@@ -204,7 +198,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
           toNode: (node, message, onUnheard) => {
             const way = addressed(node, state.get<NodeRow>(keys.node(node))?.via, message);
             if (way.to === self.node) return executor.send(way.message);
-            // It may have been started again while another server led, and never have said a word to this one.
+            // The node may have restarted under another leader and never have contacted this server.
             const boot = state.get<NodeRow>(keys.node(way.to))?.boot;
             if (boot !== undefined) transport?.recordBoot(way.to, boot);
             transport?.send(way.to, 'exec', encodeFrame(way.message), onUnheard);
@@ -213,7 +207,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
             executor.send(message);
             transport?.broadcast('leader', encodeFrame(message));
           },
-          // A change that is not committed may be taken back.
+          // An uncommitted membership change may still be rolled back.
           servers: () => (configuration?.isCommitted === true ? serversOf(configuration.configuration) : null),
           voters: () => configuration?.configuration.voters ?? self.voters,
           leaseMs: timing.leaseMs,
@@ -252,17 +246,17 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
     state,
     async stop() {
       snapshotPort.close();
-      // Its rows may hold a part of an entry.
+      // The state may contain a partly applied entry.
       if (system.isHalted) return;
-      // The others went on committing while this server closed its doors.
+      // The other servers kept committing while this one was shutting down.
       const error = await new Promise<Error | null>((resolve) => state.flushLast(resolve));
-      // Else the next start checks all rows.
+      // Without this marker, the next start verifies every row.
       if (error === null) await noteCleanStop(disk, storageName, state.storage);
     },
   };
 }
 
-/** Where the disk has changed the log: worth a look at the disk, even if nothing of it was needed any more. */
+/** Warns of log corruption. The disk needs checking even if the damaged entries were no longer needed. */
 function tellDamage(damage: Journal['damage'], isWounded: boolean, log: Log): void {
   if (damage.length === 0) return;
   const places = damage.slice(0, DAMAGE_SHOWN_MAX).map(({ where }) => where);
@@ -273,7 +267,7 @@ function tellDamage(damage: Journal['damage'], isWounded: boolean, log: Log): vo
 
 const DAMAGE_SHOWN_MAX = 5;
 
-/** A log that has begun never begins again: a server that forgot its votes could vote twice. */
+/** A lost log is never recreated: a server that forgot its votes could vote twice in one term. */
 function logIsLost(directory: string, name: string): CodedError {
   return new CodedError(
     'directory-unusable',
@@ -283,7 +277,7 @@ function logIsLost(directory: string, name: string): CodedError {
   );
 }
 
-/** Says what log or state have lost, and refuses to start where there is nobody from whom they could heal. */
+/** Warns of data lost from the log or the state. Throws if there is no other voter to recover it from. */
 function lookAtLosses(logStore: LogStore, state: SnapshotMeta, node: string, log: Log): void {
   const { woundText, base, configurations } = logStore;
   const stateText =

@@ -1,4 +1,4 @@
-/** Entry of the consensus thread; see `consensus-thread.ts`. */
+/** Entry point of the consensus thread; see `consensus-thread.ts`. */
 import { serveThread } from '../actors/thread-entry.ts';
 import type { BackendMessage } from '../api/backend/change-feed.ts';
 import { createPinoLog, type LogLevel, setLogLevel } from '../base/pino-log.ts';
@@ -69,7 +69,7 @@ serveThread<ConsensusThreadConfig>({
     };
   },
   async stop() {
-    // Nothing may write to a storage that is being closed.
+    // Stop the actors first, so that none writes to a storage that is closing.
     await stopActors();
     await disk?.close();
   },

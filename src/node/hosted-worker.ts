@@ -1,12 +1,15 @@
 /**
- * A program that works for jobs, as the cluster sees it: an agent whose attempts run elsewhere. This server runs the agent's executor
- * actor, which has session, lease and outbox, and hands the attempts on.
+ * Represents one worker program in the cluster. To the leader, a worker is an agent whose attempts run remotely. This
+ * server runs that agent's executor actor (session, lease and outbox) and relays attempts through the worker's
+ * long-polling requests.
  *
- *   leader ──► executor actor ──► remote runs ──► answers to the calls of the program
- *          ◄── outbox ◄────────── how they ended ◄── its calls
+ *   leader ──► executor actor ──► remote runs ──► responses to the worker
+ *          ◄── outbox ◄────────── results ◄────── requests from the worker
  *
- * The server before this one may have handed out attempts that the program has not named yet. Once no answer of that server holds any
- * more, answers here give a settled place. A call with that place names all that the program has begun: the rest goes to others.
+ * After a takeover, the previous server may have handed out attempts that the worker has not reported yet. Once all of
+ * that server's responses have expired, this server marks the `place` in its own responses as settled. A request that
+ * carries a settled `place` lists every attempt that the worker has started, so the remaining attempts can be
+ * reassigned.
  */
 import { type ActorRef, UNREFUSED } from '../actors/actor.ts';
 import { ActorSystem, type Turns } from '../actors/system.ts';
@@ -32,15 +35,15 @@ export interface WorkerSurroundings
   readonly turns: Turns;
   readonly log: Log;
   readonly onStopProcess: (error: unknown, actor: string) => void;
-  /** No answer of a server holds for longer after the leader has last heard that server. */
+  /** No response from a server stays valid for longer than this after its last contact with the leader. */
   readonly downMs: number;
-  /** nodeId of this server. */
+  /** This server's node id. */
   readonly server: string;
-  /** The newest life of an agent that the cluster knows; undefined: none. */
+  /** Returns the latest incarnation of an agent known to the cluster, if any. */
   readonly rowOf: (node: string) => Pick<NodeRow, 'via' | 'boot'> | undefined;
 }
 
-/** An attempt that the worker has begun while another server looked after it. */
+/** An attempt that the worker started while another server hosted it. */
 export interface BegunRun extends Resuming {
   readonly job: string;
   readonly run: string;
@@ -51,22 +54,22 @@ export interface HostedWorkerOptions extends WorkerSurroundings {
   readonly boot: number;
   readonly call: WorkerCall;
   readonly begun: readonly BegunRun[];
-  /** Nothing is left of it here. */
+  /** Called once this server has dropped the worker. */
   readonly onGone: () => void;
 }
 
-/** Not heard for longer, it is gone: its attempts are lost. */
+/** A worker that is silent for longer is considered gone, and its attempts are lost. */
 const SILENT_MS = 15_000;
 const LOOK_MS = 1_000;
-/** A call is answered by then. */
+/** Maximum duration of a long poll. */
 const HELD_MS_MAX = 10_000;
-/** The same while something runs that must end if the answers stay away. */
+/** Shorter long poll while an attempt is running that the worker must abort if its lease expires. */
 const HELD_MS_MAX_ANXIOUS = 1_500;
-/** For clocks that run at other speeds. */
+/** Safety factor for clock drift. */
 const DOWN_FACTOR = 1.25;
 const SETTLED = '.settled';
 const CALLS_MAX = 20;
-/** A call that is on its way may name attempts that have ended since. */
+/** Finished attempts to remember: a request in flight may still list them. */
 const REMEMBERED_PER_SLOT = 4;
 const DRAIN_MS_MAX = 30 * 86_400_000;
 
@@ -77,12 +80,12 @@ export class HostedWorker {
   readonly #executor: ActorRef<ExecutorMessage, ExecutorAnswer>;
   #jobs: readonly string[];
   #heardMs: number;
-  /** Attempts that the worker has named, and whose end no committed entry has yet. */
+  /** Attempts that the worker has reported and whose results are not committed yet. */
   readonly #owed = new Set<string>();
   readonly #acknowledged = new Map<string, true>();
   readonly #toldStops = new Map<string, true>();
   #waiting = new Set<() => void>();
-  /** No answer of an earlier server holds from then on; monotonic. */
+  /** Monotonic time by which all responses from earlier servers have expired. */
   #settledMs = Number.POSITIVE_INFINITY;
   #isResumedWhole = false;
   #isLeaving = false;
@@ -108,7 +111,7 @@ export class HostedWorker {
       ...UNREFUSED,
       create: createExecutorActor({
         ...surroundings,
-        // The servers answer whoever the output is of.
+        // Attribute the output to the worker, so that servers send their acknowledgements to it.
         toServer: (to, message) => options.toServer(to, message.type === 'output' ? { ...message, node } : message),
         ...{
           node,
@@ -122,7 +125,7 @@ export class HostedWorker {
           address: '',
         },
         executorsHere: () => this.#jobs.map(workFor),
-        // The worker keeps its results as well, until they are committed.
+        // No disk is needed: the worker keeps its results until they are committed.
         storage: new VolatileStorage(),
         isResumedWhole: () => this.#isResumedWhole,
         stored: { marks: [], finishes: [] },
@@ -138,25 +141,25 @@ export class HostedWorker {
     return { server, boot };
   }
 
-  /** Another server has taken the worker over, by the rows of this one. */
+  /** Whether this server's copy of the state shows that another server has taken the worker over. */
   get isReplaced(): boolean {
     const { node, boot, server, rowOf } = this.#options;
     const row = rowOf(node);
     return row !== undefined && (row.boot > boot || (row.boot === boot && row.via !== server));
   }
 
-  /** Attempts of the call that may come from another server. */
+  /** Returns the attempts in the request that are unknown here, and so may have come from another server. */
   strangers({ runs }: WorkerCall): readonly string[] {
     const known = [this.#runs, this.#owed, this.#acknowledged];
     return runs.flatMap(({ execution }) => (known.some((some) => some.has(execution)) ? [] : [execution]));
   }
 
-  /** How long a call may wait here for its answer. */
+  /** Returns how long this server may hold the request open. */
   heldMs({ waitMs }: Pick<WorkerCall, 'waitMs'>): number {
     return Math.min(waitMs, this.#runs.isTriedAgain ? HELD_MS_MAX_ANXIOUS : HELD_MS_MAX);
   }
 
-  /** From the leader, or from a server. */
+  /** Handles a message from the leader or another server. */
   receive(message: ForWorker['message']): void {
     this.#executor.send(message);
     const { boot, clock, downMs } = this.#options;
@@ -170,7 +173,7 @@ export class HostedWorker {
     this.#wake();
   }
 
-  /** Answers as soon as there is something to tell. */
+  /** Handles a long poll, responding as soon as there is something to report. */
   async call(call: WorkerCall): Promise<WorkerAnswer> {
     const { clock } = this.#options;
     const calledMs = clock.monotonic();
@@ -181,12 +184,12 @@ export class HostedWorker {
       this.#runs.hear(run);
     }
     const place = writePlace(this.place);
-    // A call with another place may be older than the attempts.
+    // A request with a different `place` may predate the attempts.
     if (call.place === place || call.place === place + SETTLED) this.#runs.loseForgotten(call.runs);
     this.#isResumedWhole ||= call.place === place + SETTLED;
     if (call.isLeaving) this.#leave();
     const untilMs = Math.min(calledMs + this.heldMs(call), calledMs < this.#settledMs ? this.#settledMs : Infinity);
-    // What runs must end elsewhere unless it hears soon that this server vouches for it.
+    // The worker aborts its leased attempts unless it learns soon that the lease was renewed.
     const isUnsure = call.runs.length > 0 && this.#runs.keptUntilMs <= calledMs;
     for (;;) {
       const answer = this.#answer(call, calledMs);
@@ -205,7 +208,7 @@ export class HostedWorker {
     }
   }
 
-  /** Nothing is said to anybody: another server goes on, or this one ends. */
+  /** Drops the worker without notifying anyone, because another server has taken over or this one is stopping. */
   drop(): void {
     this.#isDropped = true;
     this.#look.cancel();
@@ -227,7 +230,7 @@ export class HostedWorker {
     return {
       place: writePlace(this.place) + (nowMs < this.#settledMs ? '' : SETTLED),
       start: isKept ? firstTasks(this.#runs.tasks.filter(({ execution }) => !known.has(execution))) : [],
-      // What nobody here knows has ended for the cluster.
+      // The cluster considers attempts that are unknown here to be finished.
       stop: [...this.#runs.stopped, ...unknown.map(({ execution }) => execution)].filter((one) => known.has(one)),
       done: runs.flatMap(({ execution, end }) => (end === null || this.#owed.has(execution) ? [] : [execution])),
       validMs: Math.max(0, Math.round(untilMs - calledMs)),
@@ -250,7 +253,7 @@ export class HostedWorker {
     for (const wake of [...this.#waiting]) wake();
   }
 
-  /** A disk that has failed ends the server as it does in an actor: with its reason and its exit code. */
+  /** Schedules the next liveness check. A disk failure during the check stops the process, as in an actor. */
   #lookLater(): Timer {
     const { clock, onStopProcess } = this.#options;
     return clock.after(LOOK_MS, () => {
@@ -266,7 +269,8 @@ export class HostedWorker {
     const { clock, log, call } = this.#options;
     if (this.isReplaced) return this.drop();
     this.#look = this.#lookLater();
-    // A server that no leader hears may be cut off from the worker too, and must not call lost what goes on elsewhere.
+    // A server cut off from the leader may be cut off from the worker too, and must not declare attempts lost that
+    // continue elsewhere.
     if (this.#runs.keptUntilMs <= clock.monotonic()) this.#heardMs = clock.monotonic();
     if (clock.monotonic() - this.#heardMs <= SILENT_MS) return;
     if (!this.#isLeaving) log.warn('a worker is gone without a word', { worker: call.name, jobs: this.#jobs.join() });
@@ -274,7 +278,7 @@ export class HostedWorker {
     this.#leave();
   }
 
-  /** Takes no more, and gives its session up once all is told. */
+  /** Stops accepting attempts, and closes the session once all results are delivered. */
   #leave(): void {
     if (this.#isLeaving) return;
     this.#isLeaving = true;
@@ -285,13 +289,13 @@ export class HostedWorker {
   }
 }
 
-/** Where a worker is looked after, and in which of its agent's lives. */
+/** The server that hosts a worker, and the incarnation of the worker's agent there. */
 export interface Place {
   readonly server: string;
   readonly boot: number;
 }
 
-/** For the program, which hands it back. */
+/** Encodes the `place` token, which the worker sends back with each request. */
 function writePlace({ server, boot }: Place): string {
   return `${server}.${boot}`;
 }

@@ -1,10 +1,10 @@
 /**
- * A node's connections to NATS, and what each of its threads hears on them. What must not queue behind another thing
- * has a connection of its own: raft frames leave and arrive alone, snapshots and large lists share the second one.
+ * A node's NATS connections, and the channels that each thread subscribes to. Separate connections prevent head-of-line
+ * blocking: Raft frames have one to themselves, while snapshots and large lists share another.
  *
- *   consensus thread   raft │ bulk: snapshots, reports and forwarded calls in; orders and the beacon out
- *   main thread        exec: orders, the beacon and output in; reports and output out; the hall
- *                      api:  clients, events (api/doors/nats-service.ts)
+ *   consensus thread   raft │ bulk: snapshots, reports and forwarded requests in; orders and the beacon out
+ *   main thread        exec: orders, the beacon and output in; reports and output out; discovery
+ *                      api:  clients, events (`nats-service.ts`)
  */
 
 import type { Log, Metrics } from '../base/telemetry.ts';
@@ -16,12 +16,12 @@ import type { PeerBoots } from '../cluster/peer-boots.ts';
 import type { Channel, Transport } from '../cluster/transport.ts';
 import type { Self } from './self.ts';
 
-/** How a node gets to NATS; plain data, for its other thread too. */
+/** How a node connects to NATS. Plain data, so that it can be passed to the consensus thread. */
 export interface NatsWay {
   readonly door: NatsDoor;
-  /** Of the cluster; empty where frames prove nothing. */
+  /** The cluster key. Empty if frames are not signed. */
   readonly key: Uint8Array;
-  /** As in `Addressee`. */
+  /** See `Addressee`. */
   readonly otherKey?: Uint8Array;
   readonly nodeName: string;
 }
@@ -30,7 +30,7 @@ export interface Surroundings {
   readonly clock: Clock;
   readonly log: Log;
   readonly metrics: Metrics;
-  /** Hears for each connection, by its purpose, why NATS is away; null: it is there again. */
+  /** Reports why the connection with this purpose is down, or null once it has reconnected. */
   readonly onNatsProblem?: (purpose: string, problem: string | null) => void;
 }
 
@@ -39,7 +39,7 @@ type Heard = Exclude<Channel, 'alive'>;
 const CONSENSUS_HEARS: readonly Heard[] = ['raft', 'bulk', 'report', 'forward'];
 const WORK_HEARS: readonly Heard[] = ['exec', 'leader'];
 
-/** What raft, dispatcher and submission speak through, on the thread where they live. */
+/** Opens the transport of the consensus thread. */
 export function openConsensusWires(
   way: NatsWay,
   self: Self,
@@ -62,12 +62,12 @@ export function openConsensusWires(
   return { transport, tryOther, close };
 }
 
-/** The connection that a node has from its first moment on: it listens in the hall before it belongs to a cluster. */
+/** Opens a node's first connection, which discovery uses before the node has joined a cluster. */
 export function openWorkConnection(way: NatsWay, surroundings: Surroundings): NatsConnection {
   return connectTo(way, 'exec', surroundings);
 }
 
-/** What executor and output speak through. With `hearsAll` also the consensus side, where it lives on this thread. */
+/** Opens the main thread's transport. With `hearsAll` it also serves a consensus side on the same thread. */
 export function openWorkWires(
   way: NatsWay,
   self: Self,

@@ -1,8 +1,8 @@
 /**
- * How a node comes to rest before it stops.
+ * Graceful shutdown: drains a node before it stops.
  *
- *   drain: nothing new starts, what runs may go on ─► drain time is over: TERM, grace, KILL ─► results are taken ─► leave
- *                                                          └ restart: what can goes on without the node, which does not leave then
+ *   start nothing new, wait for running attempts ─► drain timeout: TERM, grace, KILL ─► deliver results ─► leave
+ *                                                    └ on a restart: attempts that can outlive the node do, and it keeps its session
  */
 import { askPromise } from '../actors/ask.ts';
 import { type Clock, pauseOn } from '../base/time.ts';
@@ -10,9 +10,9 @@ import type { Consensus } from './consensus.ts';
 import type { Work } from './work.ts';
 
 const OUTBOX_LOOK_MS = 20;
-/** For what has just ended: its result is to be taken by the leader, and its output by a server. */
+/** Time for the leader to acknowledge the last results, and for a server to store their output. */
 const DELIVERY_MS = 3_000;
-/** The executor answers sooner. */
+/** Longer than the executor's own timeout for leaving. */
 const LEAVE_MS = 2_000;
 const STORED_MS = 2_000;
 
@@ -21,11 +21,11 @@ export interface DrainOptions {
   /** Null on an agent. */
   readonly stateActor: Consensus['stateActor'] | null;
   readonly clock: Clock;
-  /** How long running work may go on. */
+  /** How long running attempts may continue. */
   readonly timeoutMs: number;
-  /** The node is to be started again soon: what can outlive it is not ended. */
+  /** The node will restart soon, so attempts that can outlive it are left running. */
   readonly isRestart?: boolean;
-  /** That time is over, and what still runs is ended; the longest grace of it. */
+  /** Called with their longest grace period when the remaining attempts are terminated after the timeout. */
   readonly onEnding: (graceMs: number) => void;
 }
 
@@ -46,23 +46,23 @@ export async function drain(options: DrainOptions): Promise<boolean> {
   const isDrained =
     hasEnded && (await isDelivered(executor, clock, Math.max(untilMs, clock.monotonic() + DELIVERY_MS)));
   if (isDrained && left.count === 0) await askPromise(executor, { type: 'leave' }, LEAVE_MS);
-  // The end of its own session is among the entries that a clean stop has on disk.
+  // A clean shutdown also persists the entry that closes this node's session.
   if (stateActor !== null) await askPromise(stateActor, { type: 'await-stored' }, STORED_MS);
   return isDrained;
 }
 
-/** Whether all that ran has ended within this time. */
+/** Returns whether all running attempts finished within the timeout. */
 async function isAtRest(executor: Work['executor'], timeoutMs: number): Promise<boolean> {
   return (await askPromise(executor, { type: 'drain' }, timeoutMs)).type === 'answer';
 }
 
-/** How many executions go on without the node, and how many cannot. */
+/** Detaches executions that can outlive the node. Returns their `count`, and how many others are `running`. */
 async function leaveWork(executor: Work['executor']): Promise<{ readonly count: number; readonly running: number }> {
   const left = await askPromise(executor, { type: 'leave-running' }, DELIVERY_MS);
   return left.type === 'answer' && left.answer.type === 'left-running' ? left.answer : { count: 0, running: 1 };
 }
 
-/** A result is taken when a committed entry has acknowledged it, and a server has what there is of output. */
+/** Waits until every result is acknowledged by a committed entry and its output is stored on a server. */
 async function isDelivered(executor: Work['executor'], clock: Clock, untilMs: number): Promise<boolean> {
   while (clock.monotonic() < untilMs) {
     const seen = await askPromise(executor, { type: 'inspect' }, DELIVERY_MS);

@@ -1,4 +1,4 @@
-/** Who a node is: what its directory says, or a first start writes there. */
+/** Loads a node's identity from its data directory, or creates it on the first start. */
 
 import { type Identity, joinCluster, noteLog, openIdentity } from '../cluster/identity.ts';
 import type { MachineStart } from '../jobs/machine-start.ts';
@@ -10,7 +10,7 @@ import type { Disk } from '../store/disk.ts';
 import type { NodeConfig, Platform } from './platform.ts';
 import type { Self } from './self.ts';
 
-/** Opens the directory's identity, and begins the log of a server on its first start. */
+/** Also bootstraps the Raft log on a server's first start. */
 export async function takeIdentity(config: NodeConfig, { disk, mint }: Pick<Platform, 'disk' | 'mint'>): Promise<Self> {
   const { cluster, nodeName, formation } = config;
   let identity = config.identity ?? (await openIdentity(disk, { clusterName: cluster, nodeName, mint }));
@@ -34,7 +34,7 @@ export async function takeIdentity(config: NodeConfig, { disk, mint }: Pick<Plat
   };
 }
 
-/** In a file of its own, which a node of an earlier build has not. */
+/** Records the machine's boot id and reports whether it has rebooted. Older builds did not write this file. */
 async function noteMachine(disk: Disk, ownBoot: number, boot: string): Promise<MachineStart> {
   const noted = await disk.readFile(MACHINE_FILE);
   const before = noted && new TextDecoder().decode(noted);
@@ -44,11 +44,11 @@ async function noteMachine(disk: Disk, ownBoot: number, boot: string): Promise<M
 
 const MACHINE_FILE = 'machine-boot';
 
-/** After a crash between two steps the rest is done at the next start: entry 1 is the same bytes each time. */
+/** Safe to repeat after a crash between the steps, because entry 1 is always the same bytes. */
 async function beginLog(disk: Disk, identity: Identity, clusterUuid: string, voters: readonly string[]): Promise<void> {
   const journal = await disk.openJournal('log');
   const ballot = ballotFileOn(disk);
-  // Whoever joins a cluster later gets entry 1 from the others.
+  // A server that joins an existing cluster receives entry 1 from its peers.
   await bootstrapLog(journal, ballot, clusterUuid, voters.includes(identity.nodeId) ? voters : []);
   await journal.close();
   await noteLog(disk, identity);

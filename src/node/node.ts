@@ -1,13 +1,12 @@
 /**
- * One node, from its configuration and its platform.
+ * Builds and starts a node from its configuration and platform.
  *
- *   platform.ts         what comes in from outside
- *   node-identity.ts    who the node is
- *   work.ts             what executes; every node has it
- *   consensus.ts        what agrees, schedules and dispatches, on a server: on this thread (`consensus-here.ts`) or on one of its own
- *                       (`consensus-thread.ts`)
- *   server-side.ts      what answers clients, on a server
- *   node-drain.ts       how a node comes to rest
+ *   `platform.ts`       configuration and injected dependencies
+ *   `node-identity.ts`  the node's identity
+ *   `work.ts`           job execution, on every node
+ *   `consensus.ts`      Raft, scheduling and dispatch, on servers: on this thread or on its own (`consensus-thread.ts`)
+ *   `server-side.ts`    the API backend, on servers
+ *   `node-drain.ts`     graceful shutdown
  */
 
 import assert from 'node:assert/strict';
@@ -39,33 +38,34 @@ export interface RunningNode {
   /** Null on an agent. */
   readonly consensus: PlacedConsensus | null;
   readonly work: Work;
-  /** What clients can ask here; null on an agent. */
+  /** The API backend; null on an agent. */
   readonly backend: ServerBackend | null;
   readonly progress: () => Progress | null;
-  /** Who votes and who learns, committed, as this server's log says; null before it has said, and on an agent. */
+  /** The committed Raft membership in this server's log; null until it is known, and on an agent. */
   readonly configuration: () => ConfigurationMessage | null;
-  /** How little room its disk has left; null: enough. */
+  /** The disk space shortage, or null if there is enough space. */
   readonly shortage: () => Shortage | null;
-  /** Hands leadership to another server, where there is one; so that a stop costs the cluster no election. */
+  /** Transfers leadership to another server, if there is one, so that a shutdown causes no election. */
   transfer(timeoutMs: number): Promise<string | null>;
   /**
-   * Is no longer ready, starts nothing new and waits for what runs, at most so long. What runs on then is ended, and
-   * `onEnding` hears the longest grace of it. True: every result is taken. Then the node also leaves: it gives up its
-   * session, if a leader answers soon. Whoever waits here for a run that goes on elsewhere is told its id.
-   * `isRestart`: the node is started again soon, so what can outlive it is not ended. Default: false.
+   * Marks the node as not ready, starts nothing new, and waits up to `timeoutMs` for running attempts. Any that remain
+   * are terminated, and `onEnding` receives their longest grace period. Returns true if all results were delivered; the
+   * node then also closes its session, provided a leader responds promptly. Clients waiting here for a run on another
+   * node receive the run's id.
+   * With `isRestart` (default false), attempts that can outlive the node are left running.
    */
   drain(timeoutMs: number, onEnding?: (graceMs: number) => void, isRestart?: boolean): Promise<boolean>;
   stop(): Promise<void>;
 }
 
-/** The code that only servers run: an agent does not load it. */
+/** Server-only code, injected so that agents need not load it. */
 export interface ServerCode {
   readonly ServerSide: typeof ServerSide;
-  /** Absent: the platform has a thread for the consensus side. */
+  /** Omitted if the platform runs the consensus side on its own thread. */
   readonly startConsensusHere?: typeof startConsensusHere;
 }
 
-/** A server needs `code`. */
+/** `code` is required for a server. */
 export async function startNode(config: NodeConfig, platform: Platform, code?: ServerCode): Promise<RunningNode> {
   const self = await takeIdentity(config, platform);
   const { disk, clock, random, metrics, turns, executors, onStopProcess } = platform;
@@ -78,7 +78,7 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
   const common = { self, timing, system, transport };
   const server = code === undefined ? null : new code.ServerSide({ config, platform, self, system, room });
   const messenger = startMessenger(system, platform, () => server?.backend);
-  // A thread of its own comes up while the work side does.
+  // The consensus thread starts in parallel with the work side.
   const placing = server === null ? undefined : platform.placeConsensus?.({ self, timing, system });
   const starting = startWork({
     ...common,
@@ -99,7 +99,7 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     begunRuns: async (node, executions) => (await server?.begunRuns(node, executions)) ?? [],
     platform: { clock, random, turns, onStopProcess },
     scheduler: () => server?.consensus?.scheduler ?? null,
-    // Without other nodes nothing starts anew elsewhere.
+    // A standalone node need not wait: no other node can retry its attempts.
     canBeHeard: transport === null ? undefined : placing,
   });
   const work = await withConsensus(starting, placing);
@@ -141,7 +141,7 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
   };
 }
 
-/** Another server may have it, and perhaps gets it just now. */
+/** Time limits for fetching an output that may be on another server, or still on its way there. */
 const WHOLE_OUTPUT = { forMs: 2_000, waitMs: 1_000 };
 
 function startMessenger(
@@ -157,14 +157,14 @@ function startMessenger(
   });
 }
 
-/** If the work side fails, the thread of the consensus side ends too. */
+/** Waits for the work side, and stops the consensus thread if it fails to start. */
 async function withConsensus(starting: Promise<Work>, placing: Promise<PlacedConsensus> | undefined): Promise<Work> {
-  // Whoever awaits the thread later gets its error.
+  // Avoid an unhandled rejection; the caller awaits this promise later.
   placing?.catch(() => {});
   try {
     return await starting;
   } catch (error) {
-    // Where the thread failed as well, this error is as good as its.
+    // If the thread failed too, reporting either error will do.
     const placed = await placing?.catch(() => undefined);
     await placed?.stop();
     throw error;

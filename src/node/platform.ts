@@ -23,25 +23,25 @@ export interface NodeConfig {
   readonly isServer: boolean;
   readonly tags: Readonly<Record<string, string>>;
   readonly slots: number;
-  /** The same until the machine starts again. Absent: nobody knows. */
+  /** The machine's boot id, which changes on reboot. Omitted if unknown. */
   readonly machineBoot?: string;
-  /** As in `NodeFacts`. */
+  /** See `NodeFacts`. */
   readonly outlivedMs?: number;
-  /** Of the cluster, at genesis. */
+  /** Initial cluster settings, used only when the cluster is formed. */
   readonly settings?: Partial<ClusterSettings>;
   readonly timing?: Partial<Timing>;
-  /** With less on its disk the node and its cluster begin to spare room; 0: never. */
+  /** Free disk space below which the node and the cluster start to refuse work; 0 disables the check. */
   readonly minFreeBytes: number;
-  /** Which cluster the node belongs to; null: it is a cluster of its own. */
+  /** The cluster that the node belongs to; null for a standalone node. */
   readonly formation: { readonly clusterUuid: string; readonly voters: readonly string[] } | null;
-  /** Of a directory that has been opened already, for this boot; absent: it is opened here. */
+  /** The identity, if the data directory has already been opened for this boot. */
   readonly identity?: Identity;
   readonly version: string;
-  /** Which feature level it knows. Only a simulator says another than that of this build. */
+  /** The highest supported feature level. Only the simulator overrides it. */
   readonly knownLevel?: number;
-  /** Where clients reach it; shown among the members. */
+  /** The API address, shown in the member list. */
   readonly address: string;
-  /** Attempts on it learn to which trace they belong. Default: no. */
+  /** Whether attempts receive their trace context. Default: false. */
   readonly isTraced?: boolean;
 }
 
@@ -54,38 +54,38 @@ export interface Platform {
   readonly disk: Disk;
   readonly zones: Zones;
   readonly executors: ReadonlyMap<string, Executor>;
-  /** Names of those that can work now. Default: all. */
+  /** Returns the names of the executors that are currently usable. Default: all. */
   readonly executorsHere?: () => readonly string[];
-  /** Opens the secrets that jobs name; absent: none opens. */
+  /** Decrypts job secrets. Without it, no secret can be decrypted. */
   readonly secretBox?: SecretBox;
-  /** Tells people and programs of their jobs while this server leads; absent: nobody wants to know. */
+  /** Sends job notifications while this server is the leader. Without it, none are sent. */
   readonly messenger?: (tools: MessengerTools) => Messenger;
-  /** A new random id: 32 hex characters. */
+  /** Returns a random id of 32 hex characters. */
   readonly mint: () => string;
-  /** What else must be in order for the node to be ready. */
+  /** Additional readiness checks. */
   readonly checks?: () => HealthView['checks'];
-  /** Prometheus text of all threads, for `/metrics`. */
+  /** Returns the metrics of all threads, for `/metrics`. */
   readonly metricsText?: () => Promise<string>;
-  /** Other servers vote or learn by now, as this server's log says; committed. */
+  /** Called when a Raft membership change is committed in this server's log. */
   readonly onConfiguration?: (message: ConfigurationMessage) => void;
-  /** A connection of the consensus thread has no NATS for this reason; null: it has one again. */
+  /** Reports why one of the consensus thread's NATS connections is down, or null once it has reconnected. */
   readonly onNatsProblem?: (purpose: string, problem: string | null) => void;
-  /** Servers that were heard and belong to no cluster yet. */
+  /** Returns the discovered servers that have not joined a cluster yet. */
   readonly waitingServers?: () => readonly KnownServer[];
-  /** The name by which this node or another one has introduced itself. */
+  /** Returns the name that a node, including this one, has announced. */
   readonly heardName?: (node: string) => string | undefined;
-  /** On an agent: nodeIds of the servers, as last heard; the same list until it changes. Default: those of its start. */
+  /** Returns an agent's last known server ids, as the same array until they change. Default: the initial voters. */
   readonly servers?: () => readonly string[];
-  /** nodeIds of those that are heard now, this one among them; where NATS itself is silent, its address. Default: all. */
+  /** Returns the reachable nodes' ids, including this one, or the NATS address if NATS is down. Default: all. */
   readonly heardNodes?: () => ReadonlySet<string> | string;
-  /** Whether the other servers know this one as one of theirs, or are silent. Default: they do. */
+  /** Returns false only if the other servers are reachable and do not list this one as a member. Default: true. */
   readonly isMember?: () => boolean;
-  /** Connects this life of the node; null where there is no other node. */
+  /** Opens the transport for this incarnation of the node; null on a standalone node. */
   readonly connect: ((self: Self) => Transport) | null;
   readonly onStopProcess: (error: unknown, actor: string) => void;
-  /** Of the consensus side in this thread, for the simulator. */
+  /** Simulator hooks, for a consensus side on this thread. */
   readonly probes?: ConsensusProbes;
-  /** Starts the consensus side on a thread of its own; absent: it lives in this one. */
+  /** Starts the consensus side on its own thread. Without it, the consensus side runs on this one. */
   readonly placeConsensus?: (place: {
     readonly self: Self;
     readonly timing: Timing;
@@ -93,15 +93,15 @@ export interface Platform {
   }) => Promise<PlacedConsensus>;
 }
 
-/** The consensus side, wherever it lives. */
+/** A handle on the consensus side, on whichever thread it runs. */
 export interface PlacedConsensus extends Pick<Consensus, 'calls' | 'scheduler' | 'stateActor'> {
-  /** Null on another thread, where its actors get their frames themselves. */
+  /** Null if it runs on another thread, which receives its own frames. */
   readonly here: Consensus | null;
   readonly state: State | null;
-  /** The durable state, for reads; follows when a snapshot moves it. */
+  /** Returns the durable state for reading. The storage changes when a snapshot is installed. */
   readonly reader: () => Storage;
   follow(progress: Progress): void;
-  /** Hands leadership to another server, if this one leads. Gives who leads then, or null. */
+  /** Transfers leadership if this server is the leader. Returns the new leader, or null. */
   transfer(timeoutMs: number): Promise<string | null>;
   stop(): Promise<void>;
 }

@@ -1,11 +1,11 @@
 /**
- * Makes a cluster of its own out of one server of a cluster that has lost its majority for good. The server is stopped, and its
- * directory becomes, step by step, that of a server which has just taken a snapshot:
+ * Disaster recovery: turns one stopped server of a cluster that has permanently lost quorum into a new single-server
+ * cluster. Its data directory is rewritten to look as if the server had just installed a snapshot:
  *
- *   node.json       a new nodeId and uuid, since other copies of the directory may have been recovered; both, and the old ones,
- *                   stand in `recovery` until all is done, for a second try
- *   state           all entries of the log; then ids go on far above, and the leader ends what is open, as after a restore
- *   log, ballot     begin anew where the state stands, with this server as the only voter
+ *   node.json     gets a new node id and cluster UUID, because other copies of the directory may have been recovered too;
+ *                 the `recovery` file keeps the old and new values until the end, so that an interrupted recovery can resume
+ *   state         applies all log entries; ids then jump far ahead, and the leader ends active runs, as after a restore
+ *   log, ballot   restart at the state's index, with this server as the only voter
  */
 import { CodedError } from '../base/errors.ts';
 import type { Log } from '../base/telemetry.ts';
@@ -26,20 +26,20 @@ import type { Disk } from '../store/disk.ts';
 export interface Recovered {
   readonly identity: Identity;
   readonly jobs: number;
-  /** Logged time of the newest entry that this server has. */
+  /** Timestamp of the latest entry on this server. */
   readonly loggedMs: number;
-  /** What the log of this server had lost before; null: nothing. */
+  /** Describes what this server's log had lost earlier, or null if nothing. */
   readonly woundText: string | null;
 }
 
 export interface RecoveryOptions {
   readonly disk: Disk;
   readonly log: Log;
-  /** Of this build. */
+  /** This build's version. */
   readonly version: string;
   readonly knownLevel: number;
   readonly nowMs: number;
-  /** A new random nodeId. */
+  /** Returns a random node id. */
   readonly mint: () => string;
 }
 
@@ -67,7 +67,7 @@ export async function recoverServer(options: RecoveryOptions): Promise<Recovered
   const note = noted ?? { oldUuid, oldNode, ...successorOf(found, restoring?.backup, options.mint()) };
   const { parentUuid, node } = note;
   const clusterUuid = successorUuid(parentUuid, node);
-  // Else a first try has come so far.
+  // False if an interrupted recovery has already rewritten the state.
   const isStateOld = restoring?.backup !== clusterUuid;
   const store = isStateOld
     ? await openLogStore({ journal, ballot, clusterUuid: oldUuid, state: stateMeta(storage) })
@@ -76,7 +76,7 @@ export async function recoverServer(options: RecoveryOptions): Promise<Recovered
   if (isHeld(state) && state.meta.restoring?.isComplete !== true)
     throw new CodedError('directory-unusable', 'a backup was being restored here: restore it into a new cluster');
 
-  // From here on the server does not start before all is done: its log is that of another cluster.
+  // From here until recovery completes, the server refuses to start, because its log belongs to another cluster.
   await disk.replaceFile(NOTE_FILE, Buffer.from(JSON.stringify(note)));
   const own = { nodeId: node, clusterUuid, formerUuids: [parentUuid], voters: [node], promise: null };
   const identity = await saveIdentity(disk, { ...found, ...own });
@@ -95,21 +95,21 @@ export async function recoverServer(options: RecoveryOptions): Promise<Recovered
 }
 
 interface Note {
-  /** Of the log and the state as they were. */
+  /** The identity that the log and state had before recovery. */
   readonly oldUuid: string;
   readonly oldNode: string;
-  /** The new uuid is made of these two. */
+  /** The new cluster UUID is derived from `parentUuid` and `node`. */
   readonly parentUuid: string;
   readonly node: string;
 }
 
-/** Agents know the cluster before. If a recovered one has not led yet, that is still the one before it. */
+/** The parent is the cluster that agents know: the predecessor, if an earlier recovery never elected a leader. */
 function successorOf({ clusterUuid, formerUuids }: Identity, recovered: string | undefined, node: string) {
   const isUnled = recovered === clusterUuid;
   return { parentUuid: (isUnled ? formerUuids?.[0] : undefined) ?? clusterUuid ?? '', node };
 }
 
-/** Undefined: no recovery is under way. Builds before 0.9.0 note the old uuid alone, and keep the nodeId. */
+/** Returns undefined if no recovery is in progress. Builds before 0.9.0 store only the old UUID and keep the id. */
 async function readNote(disk: Disk, nodeId: string): Promise<Note | undefined> {
   const text = Buffer.from((await disk.readFile(NOTE_FILE)) ?? '').toString('utf8');
   if (text === '') return undefined;
@@ -120,7 +120,7 @@ async function readNote(disk: Disk, nodeId: string): Promise<Note | undefined> {
 const PART_BYTES = 1024 * 1024;
 const UNFLUSHED_ROWS_MAX = 10_000;
 
-/** Committed or not: whoever could say so is gone. */
+/** Applies all entries, including uncommitted ones: no quorum is left to decide which were committed. */
 async function applyAll(state: State, store: LogStore): Promise<void> {
   while (state.meta.appliedIndex < store.lastIndex) {
     const from = state.meta.appliedIndex + 1;

@@ -1,31 +1,31 @@
 import type { MachineStart } from '../jobs/machine-start.ts';
 import type { ClusterSettings } from '../scheduler/state/settings.ts';
 
-/** Who this node is, in this life. */
+/** The identity of this incarnation of the node. */
 export interface Self {
   readonly node: string;
   readonly boot: number;
   readonly name: string;
   readonly clusterUuid: string;
   readonly cluster: string;
-  /** nodeIds of the servers that vote, as far as this node knew when it started. */
+  /** Ids of the voters known when the node started. */
   readonly voters: readonly string[];
   readonly settings: ClusterSettings;
-  /** The highest feature level that it knows. */
+  /** The highest feature level that the node supports. */
   readonly knownLevel: number;
-  /** Absent: nobody knows. */
+  /** Omitted if unknown. */
   readonly machine?: MachineStart;
-  /** As in `NodeFacts`. */
+  /** See `NodeFacts`. */
   readonly outlivedMs?: number;
 }
 
-/** How long nodes may be silent, ms. */
+/** Failure detection timeouts. */
 export interface Timing {
-  /** L: a node starts nothing unless a leader answered what it said within. Default 5,000. */
+  /** A node starts attempts only if a leader has answered a heartbeat sent within this time. Default: 5,000. */
   readonly leaseMs: number;
-  /** Default 2,000. */
+  /** Extra time after the lease before the leader closes a silent node's session. Default: 2,000. */
   readonly marginMs: number;
-  /** A server that is gone for so long is removed from the cluster, where that is safe. Default 0: never. */
+  /** A server that is unreachable for this long is removed from the cluster, if that is safe. Default: 0 (never). */
   readonly removeGoneAfterMs: number;
 }
 

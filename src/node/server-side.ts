@@ -1,8 +1,8 @@
 /**
- * What a server has beside consensus and work: it follows what the consensus side says, on whichever thread that lives, and answers
- * clients from the rows on disk.
+ * Connects a server's API backend to its consensus side, on whichever thread that runs. It tracks the updates that the
+ * consensus side sends, and serves clients from the rows on disk.
  *
- *   consensus ──► progress, configuration, deleted jobs ──► here ──► `ServerBackend` ──► doors
+ *   consensus ──► progress, membership, deleted jobs ──► `ServerSide` ──► `ServerBackend` ──► HTTP and NATS API
  */
 import type { ActorRef } from '../actors/actor.ts';
 import type { ActorSystem } from '../actors/system.ts';
@@ -52,25 +52,24 @@ export interface ServerSideOptions {
   readonly room: DiskRoom;
 }
 
-/** Of a worker's job; null: it has none. */
+/** Returns the timeout of a worker job, or null if it has none. */
 function timeoutOf(config: ExecutorConfig): number | null {
   const read = readWorkerOptions(config);
   return read.type === 'options' ? read.options.timeoutMs : null;
 }
 
 export class ServerSide {
-  /** Receives what the consensus side says. */
+  /** Receives updates from the consensus side. */
   readonly actor: ActorRef<BackendMessage>;
-  /** How far the state is; null before it has said. */
+  /** The state machine's progress; null until the first update. */
   progress: Progress | null = null;
-  /** Who votes and who learns, committed, as this server's log says; null before it has said. */
+  /** The committed Raft membership in this server's log; null until it is known. */
   configuration: ConfigurationMessage | null = null;
-  /** Keeps what executions print; null until the work side is there. */
+  /** The output store actor; null until the work side has started. */
   output: Work['output'] = null;
-  /** Null until `open`, like the backend. */
+  /** This and `backend` are null until `open` is called. */
   consensus: PlacedConsensus | null = null;
   backend: ServerBackend | null = null;
-  /** The node is about to stop. */
   isDraining = false;
   readonly #options: ServerSideOptions;
   readonly #changes = new ChangeFeed((isOn) => this.consensus?.stateActor.send({ type: 'follow', isOn }));
@@ -98,7 +97,7 @@ export class ServerSide {
     });
   }
 
-  /** nodeIds of the servers there are now; the same list until it changes. */
+  /** The current server ids, as the same array until they change. */
   get servers(): readonly string[] {
     const { platform, self } = this.#options;
     return this.#servers ?? platform.servers?.() ?? self.voters;
@@ -113,7 +112,7 @@ export class ServerSide {
     return this.#reader?.get<NodeRow>(keys.node(node));
   }
 
-  /** Of these executions, those that are open on this node. */
+  /** Returns those of the given executions that are still assigned to `node`. */
   async begunRuns(node: string, executions: readonly string[]): Promise<readonly BegunRun[]> {
     const [reader, backend] = [this.#reader, this.backend];
     if (reader === null || backend === null) return [];
@@ -135,7 +134,7 @@ export class ServerSide {
     });
   }
 
-  /** From now on clients get answers. */
+  /** Creates the backend and starts serving clients. */
   open(consensus: PlacedConsensus, { output, outputStorage }: Work): void {
     const { config, platform, self } = this.#options;
     const reader = new DiskReader(consensus.reader);
@@ -167,7 +166,7 @@ export class ServerSide {
   }
 
   #configure(message: ConfigurationMessage): void {
-    // A server that joins has no entry yet, and what is not committed may be taken back.
+    // A joining server has no entries yet, and an uncommitted change may still be rolled back.
     if (message.index === 0 || !message.isCommitted) return;
     this.#servers = serversOf(message.configuration);
     this.configuration = message;
@@ -186,7 +185,7 @@ export class ServerSide {
       stateCheck(reader, platform.clock.now()),
       sessionCheck(reader, self, config.slots),
       roomCheck(reader, room.shortage),
-      // Without a leader its check names the servers that are not heard.
+      // Without a leader, the leader check already lists the unreachable servers.
       ...(leader === null ? [] : [serversCheck(reader, hearing)]),
       ...(platform.checks?.() ?? []),
     ];

@@ -1,6 +1,6 @@
 /**
- * The work side of every node: its own store and the actors that execute; on a server also what keeps outputs. A message to
- * this node itself goes straight to the actor, to another node it becomes a frame.
+ * Assembles the work side of a node: its local store and the executor actor, plus the output store and worker registry
+ * on a server. Messages addressed to this node go straight to the actor; all others are sent as frames.
  */
 import { type ActorRef, UNREFUSED } from '../actors/actor.ts';
 import type { ActorSystem } from '../actors/system.ts';
@@ -33,23 +33,23 @@ export interface WorkOptions {
   readonly slots: number;
   readonly version: string;
   readonly address: string;
-  /** Attempts learn to which trace they belong. */
+  /** Whether attempts receive their trace context. */
   readonly isTraced: boolean;
   readonly executors: ReadonlyMap<string, Executor>;
   readonly executorsHere?: () => readonly string[];
   readonly secretBox?: SecretBox;
   readonly transport: Transport | null;
-  /** nodeIds of the servers there are now. */
+  /** Returns the current server ids. */
   readonly servers: () => readonly string[];
   /** Whether a job was deleted, as far as this server knows. */
   readonly isJobGone: (uid: string) => boolean;
-  /** As this server knows it. */
+  /** Reads a node's row from this server's copy of the state. */
   readonly rowOf: (node: string) => Pick<NodeRow, 'via' | 'boot'> | undefined;
   readonly begunRuns: WorkerDeskOptions['begun'];
   readonly platform: Pick<WorkerDeskOptions, 'clock' | 'random' | 'turns' | 'onStopProcess'>;
-  /** Of this node, on a server. */
+  /** Returns this node's scheduler, or null on an agent. */
   readonly scheduler: () => ActorRef<SchedulerMessage<FromNode>, unknown> | null;
-  /** Until then no leader hears this node. */
+  /** Resolves once the node is able to reach a leader. */
   readonly canBeHeard: Promise<unknown> | undefined;
 }
 
@@ -61,16 +61,16 @@ export interface Work {
   readonly workers: WorkerDesk | null;
 }
 
-/** For each storage: few rows stay for long, and few are read. */
+/** Memory budget per storage. It is small because few rows are long-lived and few are read. */
 const MEMORY_BYTES = 1024 * 1024;
 
-/** Opens the node's own store and starts what does the work; on a server also what keeps outputs. */
 export async function startWork(options: WorkOptions): Promise<Work> {
   const { self, timing, system, disk, room, isServer, transport, scheduler } = options;
   const storage = await disk.openStorage('node', MEMORY_BYTES);
   const found = await openNodeStore(storage);
   const outputStorage = isServer ? await disk.openStorage('output', MEMORY_BYTES) : null;
-  // What runs without its node ends in time before it starts anew elsewhere. Once taken up it goes on, whatever the leader thinks.
+  // An attempt that outlived its node stops itself before it can be retried elsewhere, but only until it is resumed. So
+  // wait for contact.
   await options.canBeHeard;
   const { stored, resumed } = await resumeWork(found, options);
   const refs: { executor?: Work['executor'] } = {};
@@ -137,7 +137,7 @@ function openDesk(
   });
 }
 
-/** What has outlived the last start of this node, and `stored` without the marks of that: the others are lost. */
+/** Resumes attempts that survived the restart and removes their start records from `stored`. The rest are lost. */
 async function resumeWork(
   stored: NodeStoreState,
   options: Pick<WorkOptions, 'executors' | 'secretBox' | 'isTraced'>,
@@ -146,7 +146,7 @@ async function resumeWork(
   for (const executor of new Set(options.executors.values())) {
     for (const run of (await executor.resume?.()) ?? []) found.push({ ...run, executor });
   }
-  // A host tells again what had ended just before the node did.
+  // A run host reports again the attempts that finished just before the node stopped.
   const finished = new Set(stored.finishes.map(({ execution }) => execution));
   const resumed = found.filter(({ execution }) => !finished.has(execution));
   for (const { execution, executor } of found) if (finished.has(execution)) executor.stored?.([execution]);
@@ -154,7 +154,7 @@ async function resumeWork(
   return { stored: { ...stored, marks: stored.marks.filter(({ execution }) => !going.has(execution)) }, resumed };
 }
 
-/** Follows again what the node has begun elsewhere; undefined: it has not, or cannot any more. */
+/** Reattaches to an attempt that runs outside the node. Returns undefined for any other, or if that fails. */
 function resumeElsewhere(
   { item, startedAtMs }: StartedMark,
   options: Pick<WorkOptions, 'executors' | 'secretBox' | 'isTraced'>,

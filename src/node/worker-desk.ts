@@ -1,6 +1,6 @@
 /**
- * The workers that this server looks after. A call may come to any server: it is handed on to the one that has the worker, and where
- * that one is gone, this server takes the worker over with all that it has.
+ * The registry of workers hosted by this server. A worker's request may arrive at any server, which forwards it to the
+ * hosting server. If that server is gone, the receiving one takes over the worker and its running attempts.
  */
 import { CodedError } from '../base/errors.ts';
 import { sha256Hex } from '../base/hash.ts';
@@ -13,28 +13,28 @@ import { type BegunRun, HostedWorker, type Place, readPlace, type WorkerSurround
 
 export interface WorkerDeskOptions extends WorkerSurroundings {
   readonly transport: Transport | null;
-  /** Of these executions, those that are open on this node, by the newest state. */
+  /** Returns those of the given executions that are still assigned to `node`, according to the latest state. */
   readonly begun: (node: string, executions: readonly string[]) => Promise<readonly BegunRun[]>;
 }
 
 interface Question {
-  /** Waits on. */
+  /** Extends the timeout once the hosting server has accepted the request. */
   readonly heard: (heldMs: number) => void;
   readonly end: (answer: WorkerAnswer | null) => void;
 }
 
-/** Longer than the way there and back. */
+/** Upper bound for a round trip between servers. */
 const WAY_MS = 2_000;
 const NODE_ID_LENGTH = 32;
-/** A program that gives itself a new name with each call is another worker each time. */
+/** Guards against a program that sends a new worker id with every request. */
 const WORKERS_MAX = 10_000;
 
 export class WorkerDesk {
   readonly #options: WorkerDeskOptions;
   readonly #workers = new Map<string, HostedWorker>();
-  /** Being taken over. */
+  /** Takeovers in progress. */
   readonly #coming = new Map<string, Promise<void>>();
-  /** Of the newest lives here, whose sessions may not be open yet. */
+  /** The latest incarnation of each worker here, whose session may not be open yet. */
   readonly #boots = new Map<string, number>();
   readonly #questions = new Map<number, Question>();
   #lastQuestion = 0;
@@ -56,17 +56,18 @@ export class WorkerDesk {
       }
       const answer = await this.#ask(place, call);
       if (answer !== null) return answer;
-      // Meanwhile another server may have taken it over.
+      // Retry, since another server may have taken the worker over in the meantime.
       asked = place;
     }
   }
 
-  /** Undefined: the worker is not here, or has moved on. `boot`: the newest one that the caller knows. */
+  /** Returns the worker if it is still hosted here. `boot` is the latest incarnation that the caller knows of. */
   async #ownWorker(node: string, call: WorkerCall, boot: number): Promise<HostedWorker | undefined> {
     const own = this.#workers.get(node);
     if (own === undefined) return undefined;
     const strangers = own.strangers(call);
-    // An open attempt from another server needs a life that follows it: this one would tell the program to forget it.
+    // An active attempt from another server needs a new incarnation that resumes it; this one would tell the worker to
+    // stop it.
     const isWhole = strangers.length === 0 || (await this.#options.begun(node, strangers)).length === 0;
     if (this.#workers.get(node) !== own) return this.#ownWorker(node, call, boot);
     if (isWhole && !own.isReplaced && own.place.boot >= boot) return own;
@@ -74,7 +75,7 @@ export class WorkerDesk {
     return undefined;
   }
 
-  /** Two calls of one program may name different places. */
+  /** Returns the newer of the stored and the reported location, since concurrent requests may disagree. */
   #newestPlace(node: string, call: WorkerCall): Place | null {
     const place = readPlace(call.place);
     const { via: server, boot } = this.#options.rowOf(node) ?? {};
@@ -93,7 +94,7 @@ export class WorkerDesk {
     }
   }
 
-  /** What the leader, or a server, has for one of the workers, or for all. */
+  /** Delivers a message from the leader or another server to one worker, or a beacon to all of them. */
   receive(message: Extract<ExecutorMessage, { readonly type: 'beacon' | 'for-worker' }>): void {
     if (message.type === 'for-worker') return this.#workers.get(message.worker)?.receive(message.message);
     for (const worker of this.#workers.values()) worker.receive(message);
@@ -106,7 +107,7 @@ export class WorkerDesk {
     void this.#answer(message);
   }
 
-  /** If the worker is not here, or no leader confirms that, the server that asks takes it over. */
+  /** Handles a forwarded request. Null (not hosted here, or unconfirmed by a leader) makes the sender take over. */
   async #answer({
     server,
     question,
@@ -118,13 +119,13 @@ export class WorkerDesk {
     this.#send(server, { type: 'worker-answer', question, answer: (await worker?.call(call)) ?? null });
   }
 
-  /** This server stops: others take the workers over. */
+  /** Drops all workers on shutdown; other servers take them over. */
   close(): void {
     this.#isClosed = true;
     for (const worker of [...this.#workers.values()]) worker.drop();
   }
 
-  /** Null: nobody there has the worker, or nobody is there. */
+  /** Forwards a request. Returns null if that server is unreachable or does not host the worker. */
   #ask({ server, boot }: Place, call: WorkerCall): Promise<WorkerAnswer | null> {
     const { clock, server: self } = this.#options;
     this.#lastQuestion += 1;
@@ -151,7 +152,7 @@ export class WorkerDesk {
 
   async #take(node: string, call: WorkerCall, last: Place | null): Promise<void> {
     const executions = call.runs.map(({ execution }) => execution);
-    // Without a leader nobody can say what another server has, so nobody takes a worker over.
+    // This fails without a leader, which prevents takeovers while the latest assignments are unknown.
     const begun = await this.#options.begun(node, executions);
     if (this.#isClosed) throw new CodedError('no-leader', 'this server stops: call again');
     const boot = this.#ownBoot(
@@ -168,19 +169,20 @@ export class WorkerDesk {
   }
 
   /**
-   * The first boot from `least` on that no other server would choose. A program has two calls under way, so two servers may take it
-   * over in the same millisecond, and the leader tells their lives apart by the boot alone.
+   * Returns the first boot number from `least` on that no other server would choose. A worker has two requests in
+   * flight, so two servers may take it over in the same millisecond, and the leader distinguishes incarnations only by
+   * boot number.
    */
   #ownBoot(least: number): number {
     const servers = this.#options.servers().toSorted();
     const count = servers.length + 1;
-    // Zero is for a server that has not heard yet that it is one.
+    // Remainder 0 is reserved for a server that does not know yet that it is a member.
     const remainder = servers.indexOf(this.#options.server) + 1;
     return least + ((remainder - (least % count) + count) % count);
   }
 }
 
-/** No program can choose the id of a node that is there. */
+/** Derives a worker's node id by hashing, so that a worker cannot impersonate an existing node. */
 export function nodeOf(worker: string): string {
   return sha256Hex(`worker ${worker}`).slice(0, NODE_ID_LENGTH);
 }
