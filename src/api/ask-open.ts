@@ -1,22 +1,22 @@
 /**
- * What executions that are open say of themselves: how far they are, and which process still holds their output open after the first
- * one has ended. Their nodes are asked, since nothing of it is stored.
+ * Queries nodes for the live status of active executions, which is not stored: their progress, and any process that
+ * keeps the output open after the main process has exited.
  */
 import type { OutputPart } from '../executors/executor.ts';
 import type { ExecutionView } from '../scheduler/state/views.ts';
 import type { ApiContext } from './call.ts';
 import { isOpen } from './views-json.ts';
 
-/** Younger ones are not asked: most end within that time. */
+/** Newer executions are not queried: most finish within this time. */
 const YOUNG_MS = 2_000;
-/** Of one answer, the first ones. */
+/** Executions queried per response. */
 const ASKED_MAX = 50;
-/** A node that is gone must not hold up the answer. */
+/** An unreachable node must not delay the response. */
 const ANSWER_MS = 500;
 
 export type Said = Pick<OutputPart, 'waitsFor' | 'progress'>;
 
-/** By execution; those that say nothing are left out. */
+/** Keyed by execution ID. Executions with nothing to report are omitted. */
 export async function askOpen(
   { backend, clock }: Pick<ApiContext, 'backend' | 'clock'>,
   views: readonly ExecutionView[],
@@ -26,7 +26,7 @@ export async function askOpen(
   const asked = views.filter(({ state, assignedMs }) => isOpen(state) && assignedMs <= untilMs).slice(0, ASKED_MAX);
   if (asked.length === 0) return said;
   const answers = asked.map(async ({ id, node }) => {
-    // Behind the end: no output is wanted.
+    // Read past the end: only the status is needed.
     const wanted = { execution: id, from: Number.MAX_SAFE_INTEGER, bytesMax: 0, waitMs: 0 };
     const { waitsFor, progress } = (await backend.outputPart(node, wanted)) ?? {};
     const news = { ...(waitsFor && { waitsFor }), ...(progress && { progress }) };

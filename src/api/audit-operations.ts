@@ -1,4 +1,4 @@
-/** Who did what, and how jobs were before, as clients see it. */
+/** Handlers for the audit log and the version history of jobs. */
 import { CodedError } from '../base/errors.ts';
 import { callerText, type Signed } from '../jobs/caller.ts';
 import { formatDuration } from '../jobs/duration.ts';
@@ -46,7 +46,7 @@ async function listAudit(context: ApiContext, call: Call): Promise<Answer> {
   return { status: 200, headers: indexHeader(page.index), body };
 }
 
-/** Their names stand in the address of a job, or they are about a run of one. */
+/** Operations whose audit entries refer to a job. */
 const OF_JOBS: ReadonlySet<string> = new Set([
   ...OPERATION_ROWS.flatMap(([name, { http }]) => (http.some((route) => route.includes('/:job')) ? [name] : [])),
   'run-stop',
@@ -71,7 +71,7 @@ function writeAudited(view: AuditView) {
 
 function changesOf({ versions, fields, before, after }: AuditView): readonly ChangeJson[] {
   if (versions !== undefined) return jobChanges(versions[0].job, versions[1].job);
-  // The versions are gone: it is still known which fields it was.
+  // The versions have been pruned; only the names of the changed fields remain.
   if (fields !== undefined)
     return shownFields(fields).map((field) => ({ field: nameOfField(field), before: null, after: null }));
   const names = new Set([...Object.keys(before ?? {}), ...Object.keys(after ?? {})]);
@@ -82,7 +82,7 @@ function changesOf({ versions, fields, before, after }: AuditView): readonly Cha
   }));
 }
 
-/** Others are called alike. */
+/** API names of the stored fields that are spelled differently. */
 const NAMES: ReadonlyMap<string, string> = new Map([
   ['isDrained', 'drained'],
   ['untilMs', 'until'],
@@ -121,9 +121,9 @@ async function getVersion(context: ApiContext, call: Call): Promise<Answer> {
   return { status: 200, headers: indexHeader(index), body };
 }
 
-/** An ordinary put, so that whatever is checked of a job is checked of this one too. */
+/** Goes through an ordinary put, so that the old version is validated like any job. */
 async function restoreVersion(context: ApiContext, call: Call): Promise<Answer> {
-  // Another server may have put the version a moment ago.
+  // The version may have just been written through another server.
   await context.backend.catchUp();
   const { versions } = await versionsOf(context, call);
   const { job } = find(versions, call.id, call.name);

@@ -1,6 +1,6 @@
 /**
- * The state as a file, which is made while it is sent. A restore comes in steps that `carillon restore` sends: each may be sent again,
- * and says how far the restore is.
+ * Backup and restore handlers. A backup is streamed as it is generated. `carillon restore` sends a restore in
+ * idempotent steps, each of which returns the progress so far.
  */
 import { backupName } from '../backup/backup-store.ts';
 import { packBackup } from '../backup/pack-backup.ts';
@@ -23,7 +23,7 @@ const MAYBE_OLD = 'no leader confirms that this server has the newest state: the
 async function getBackup(context: ApiContext, call: Call): Promise<Answer> {
   const { jobs_only: jobsOnly, outputs } = readFields(OPERATIONS.backup.query, call.query);
   const { backend, clock } = context;
-  // A cluster that has lost its majority needs a backup most.
+  // Continue without a leader: a cluster that has lost quorum needs a backup most.
   const isNewest = await backend.catchUp().then(
     () => true,
     () => false,
@@ -66,7 +66,7 @@ function readStep(value: Json): RestoreStep {
 
 const NAME_MAX = 128;
 
-/** All servers stop at a row that they do not understand, so none of those gets into the log. */
+/** An unknown row would halt every server, so it must never reach the Raft log. */
 function readRows(rows: Json | undefined): readonly RestoredRow[] {
   const allowed = 'rows as a backup has them, in the order of their keys';
   if (!Array.isArray(rows)) throw fault('rows', rows, allowed, 'is no list');

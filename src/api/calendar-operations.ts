@@ -1,4 +1,4 @@
-/** Calendars: days and hours on which jobs that name them do not run. */
+/** Handlers for calendars, which list the days and hours when jobs that use them do not run. */
 import { CodedError, type Fault, noSuch } from '../base/errors.ts';
 import { CALENDAR_BYTES_MAX, CLOSURE, CLOSURES_MAX, readCalendar } from '../jobs/calendar.ts';
 import { callerText } from '../jobs/caller.ts';
@@ -30,10 +30,10 @@ async function putCalendar(context: ApiContext, call: Call): Promise<Answer> {
   return answer(writeCalendar(await find(context.backend, name)));
 }
 
-/** Jobs that name it would run on all days from then on. */
+/** Refuses while jobs use the calendar: they would start running on closed days. */
 async function deleteCalendar(context: ApiContext, call: Call): Promise<Answer> {
   const { backend } = context;
-  // Such a job may have been put at another server.
+  // Such a job may have just been saved through another server.
   await backend.catchUp();
   const found = await find(backend, call.name);
   const { filter } = readJobsQuery({}, context.clock.now());
@@ -56,7 +56,7 @@ async function find(backend: ApiContext['backend'], name: string): Promise<Recor
   return found;
 }
 
-/** A list, or a text with a closure on each line. */
+/** Accepts a list, or a string with one closure per line. */
 function readClosed({ name, body }: Call): readonly string[] {
   const sent = Object(body.byteLength === 0 ? {} : parseJson(body)) as { readonly closed?: unknown };
   const given = typeof sent.closed === 'string' ? sent.closed.split('\n') : sent.closed;

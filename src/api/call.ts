@@ -1,6 +1,5 @@
 /**
- * What an operation is given: the node's context, and one call as a door has read it. And its answer, before a door puts that on its
- * wire: a body or events, and warnings with it.
+ * The transport-independent types of the API: the context that handlers use, requests, responses and streamed events.
  */
 import { CodedError } from '../base/errors.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
@@ -27,54 +26,55 @@ import type { Tested } from './rows/message-answers.ts';
 import type { OperationRow } from './rows/row.ts';
 import type { writeRun } from './views-json.ts';
 
-/** A row of the table with its name, and the code that does it. */
+/** An operation definition with its name and handler. */
 export interface Operation extends OperationRow {
   readonly name: string;
   readonly run: (context: ApiContext, call: Call) => Promise<Answer>;
 }
 
-/** What the operations need; one for all doors of a node. */
+/** The dependencies of the handlers, shared by all transports of a node. */
 export interface ApiContext {
   readonly operations: readonly Operation[];
-  /** Of this build. */
   readonly version: string;
   readonly backend: Backend;
   readonly clock: Clock;
   readonly zones: Zones;
-  /** The executors that this cluster knows, for the check of jobs. */
+  /** Known executors, for job validation. */
   readonly executors: readonly string[];
-  /** Programs whose options this server knows. */
+  /** External executor programs whose options this server can validate. */
   readonly programs?: ReadonlyMap<string, ExecutorKind>;
   readonly log: Log;
   readonly metrics: Metrics;
   readonly messages: MessagePort;
-  /** Looks after the programs that work for jobs; null: nobody does. */
+  /** The worker registry, or null if this server has none. */
   readonly workers: WorkerPort | null;
   readonly access: Access;
-  /** Hears of each refusal of a caller with a known token. */
+  /** Called whenever a request with a known token is denied. */
   readonly refused: (refusal: Refusal) => void;
-  /** Throws `forbidden` if the caller's token is not for the job as it is to be. Absent: it is for all. */
+  /** Throws `forbidden` if the job to be saved is outside the token's scope. Absent for unscoped tokens. */
   readonly mayPut?: (wanted: WantedJob) => Promise<unknown>;
-  /** Ends a wait with `unauthorized` when the caller's token is revoked or expires. Absent: the caller has no such token. */
+  /**
+   * Aborts a wait with `unauthorized` when the caller's token is revoked or expires. Absent if it cannot be revoked.
+   */
   readonly unlessRevoked?: <Value>(waiting: Promise<Value>) => Promise<Value>;
-  /** Absent: this server has no key for secrets. */
+  /** Absent if this server has no encryption key. */
   readonly secrets?: SecretKey;
-  /** Ends this node in good order, once its open calls are answered. */
+  /** Shuts this node down gracefully once in-flight requests have been answered. */
   readonly leave: () => void;
-  /** For calls that bring no request id of their own. */
+  /** For requests that carry no request ID. */
   readonly makeRequestId: () => string;
-  /** Calls that wait for a run, over all doors. */
+  /** Requests waiting for a run, across all transports. */
   readonly waiting: { count: number; readonly countMax: number };
-  /** Calls that follow what changes, over all doors. */
+  /** Open change streams, across all transports. */
   readonly listening: { count: number; readonly countMax: number };
 }
 
-/** Who may use the doors of this server. */
+/** This server's authentication settings. */
 export interface Access {
   readonly tokens: Tokens;
-  /** The token of the file, as it is now; null: there is no file, and HTTP is open. */
+  /** Returns the current token from `--api-token-file`. Null if there is no file, which leaves HTTP open. */
   readonly apiToken: (() => string) | null;
-  /** What calls over NATS may do that bring no token; null: nothing. */
+  /** The role of NATS requests without a token; null denies them. */
   readonly natsRole: Role | null;
 }
 
@@ -82,22 +82,22 @@ export function lockOf({ tokens, apiToken, natsRole }: Access, door: Door): Lock
   return { tokens, apiToken, openTo: door === 'nats' ? natsRole : apiToken === null ? 'admin' : null };
 }
 
-/** `warnings`: for those who set a secret. */
+/** `warnings` are returned to callers who set a secret. */
 export interface SecretKey {
   readonly box: SecretBox;
   readonly warnings: readonly string[];
 }
 
-/** Rejects only if there are too many workers. */
+/** `call` rejects only if there are too many workers. */
 export interface WorkerPort {
   readonly call: (call: WorkerCall) => Promise<WorkerAnswer>;
 }
 
-/** The messenger of this server. */
+/** This server's notification dispatcher. */
 export interface MessagePort {
-  /** Sends a test to the receivers of messages about this job; null: to all. */
+  /** Sends a test notification to the job's channels, or to all channels if `job` is null. */
   readonly test: (job: JobView | null) => Promise<readonly Tested[]>;
-  /** Names that `notify` may have, beside mail addresses. */
+  /** Channel names that `notify` accepts in addition to email addresses. */
   readonly receivers: () => readonly string[];
   readonly hasMail: () => boolean;
 }
@@ -107,98 +107,96 @@ export const LISTENING_MAX = 1_000;
 
 export type Door = 'http' | 'nats';
 
-/** What a call of a webhook says in its headers. */
 export interface HookHeaders {
-  /** The secret itself, as GitLab sends it, or as a bearer token. */
+  /** The plain secret, as GitLab sends it, or a bearer token. */
   readonly secret?: string | undefined;
   /** `sha256=` and the HMAC of the body, as GitHub, Gitea and others send it. */
   readonly signature?: string | undefined;
-  /** The same if the sender repeats the call. */
+  /** Delivery ID, which stays the same when the sender retries. */
   readonly delivery?: string | undefined;
 }
 
-/** One call as a door has read it. */
+/** A request as parsed by a transport. */
 export interface Call {
   readonly query: Query;
   readonly body: Uint8Array;
-  /** Of the job; '' where there is none. */
+  /** Name of the job or other resource; '' if none. */
   readonly name: string;
-  /** Of the run or execution; '' where there is none. */
+  /** ID of the run or execution; '' if none. */
   readonly id: string;
   readonly requestId?: string | undefined;
   readonly by?: Caller;
-  /** Absent: the door leaves it to `perform` to look at `authorization`. */
+  /** If absent, `perform` authenticates the request from `authorization`. */
   readonly rights?: Rights;
-  /** The header as it came. */
+  /** The raw header. */
   readonly authorization?: string | undefined;
-  /** Headers `If-Match` and `If-None-Match` as they came, by either door. */
+  /** The raw `If-Match` and `If-None-Match` headers, on either transport. */
   readonly ifMatch?: string | undefined;
   readonly ifNoneMatch?: string | undefined;
-  /** Of a call of a webhook. */
   readonly hook?: HookHeaders;
-  /** Header `Carillon-Until` as it came. */
+  /** The raw `Carillon-Until` header. */
   readonly until?: string | undefined;
   /**
-   * The command line of a339be8 or b34cc85 asks, which puts no job with fields that it does not know. It says so in no other way than
-   * this: over HTTP its headers are those of a bare Node program, over NATS its reads have a request id.
+   * The caller looks like the CLI of build a339be8 or b34cc85, which refuses to put a job with unknown fields. It is
+   * detected heuristically: over HTTP it sends Node's default headers, and over NATS its reads carry a request ID.
    */
   readonly isCommandLine?: boolean;
 }
 
-/** The clock that people mean who say `03:00`. Default: that of the cluster. */
+/** The wall clock for reading local times such as `03:00`. Defaults to the cluster's time zone. */
 export function clockIn({ backend, clock, zones }: ApiContext, zone = backend.facts().defaultZone): WallClock {
   return { nowMs: clock.now(), zone: zones.table(zone) ?? UTC };
 }
 
-/** That of the job, if the call is about one. */
+/** The wall clock in the job's time zone, or in the cluster's if there is no such job. */
 export async function clockOf(context: ApiContext, job: unknown): Promise<WallClock> {
   const found = typeof job === 'string' && job !== '' ? await context.backend.job(job) : undefined;
   return clockIn(context, found?.job.zone);
 }
 
-/** Throws where a server of an earlier build could not apply what comes of it. */
+/** Throws `conflict` unless the cluster has reached the feature level. */
 export async function mustBeKnownToAll({ backend }: ApiContext, what: string, level: number): Promise<void> {
-  // It never falls.
+  // The level never decreases, so the cached value is safe.
   if (backend.facts().level >= level) return;
   const isKnown = async () => (await backend.servers()).level.featureLevel >= level;
   if (await isKnown()) return;
-  // In a new cluster the level has just risen, and the disk may not have it yet.
+  // In a new cluster the level may have risen too recently to be on disk.
   await backend.catchUp();
   if (await isKnown()) return;
   throw new CodedError('conflict', `not every server knows ${what} yet: upgrade the others first`);
 }
 
-/** Mere presence counts, as in Dkron; over NATS `false` is no. */
+/** As in Dkron, a flag is set if it is present at all. Over NATS, `false` unsets it. */
 export function isPresent(query: Query, name: string): boolean {
   const value = query[name];
   return value !== undefined && value !== null && value !== false;
 }
 
 export interface Answer {
-  /** HTTP's. Over NATS 400 and above become a service error with that code. */
+  /** HTTP status. Over NATS, 400 and above become a service error with that code. */
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: JsonOut;
   readonly isProblem?: boolean;
-  /** Instead of the body: told one by one, as the client takes them. */
+  /** Replaces the body with an event stream, pulled at the client's pace. */
   readonly events?: AsyncGenerator<AnswerEvent>;
-  /** Instead of the body: a file that is made while it is sent. */
+  /** Replaces the body with a streamed file. */
   readonly file?: AsyncGenerator<Uint8Array>;
-  /** The events end only with their reader. */
+  /** The stream ends only when the client disconnects. */
   readonly isEndless?: boolean;
-  /** Who does not ask for events gets their text alone. */
+  /** Clients that do not accept events get the stream as plain text. */
   readonly hasText?: boolean;
-  /** Plain jobs hold no big integers, so that the fast writer does for them. */
+  /** The body has no `bigint` or raw JSON, so `JSON.stringify` can write it. */
   readonly isPlain?: boolean;
 }
 
-/** `id` says where to go on after it. Null: nothing has happened for a while. */
+/** `id` is the cursor for resuming after the event. Null is a heartbeat. */
 export type AnswerEvent = {
   readonly id: string;
   readonly event: LogEvent | ChangeEvent;
 } | null;
 
-/** What an operator should not overlook. Header values are bytes on the wire, so what is not ASCII travels escaped. */
+/** Builds the `Carillon-Warning` header, percent-encoding anything that is not printable ASCII. */
 export function warningHeader(warnings: readonly string[]): Record<string, string> {
   if (warnings.length === 0) return {};
   const text = warnings
@@ -207,7 +205,7 @@ export function warningHeader(warnings: readonly string[]): Record<string, strin
   return { 'Carillon-Warning': text };
 }
 
-/** Beside those that it has already. */
+/** Appends to the response's existing warnings. */
 export function withWarnings(answer: Answer, warnings: readonly string[]): Answer {
   if (warnings.length === 0) return answer;
   const known = answer.headers['Carillon-Warning'];
@@ -215,22 +213,21 @@ export function withWarnings(answer: Answer, warnings: readonly string[]): Answe
   return { ...answer, headers: { ...answer.headers, ...warningHeader(all) } };
 }
 
-/** What `events` tells: what has changed, with jobs by name. */
+/** An event of the `events` stream. */
 export type ChangeEvent = { readonly type: 'change' } & Changes;
 
-/** Which attempt an event is about. */
 type OfAttempt = {
   readonly execution: string;
   readonly node_name: string;
   readonly attempt: number;
 };
 
-/** What `logs` tells of a run, one by one: all doors send these as JSON. */
+/** An event of the `logs` stream. All transports send it as JSON. */
 export type LogEvent =
-  /** The first and the last event: the run as it is then. */
+  /** The first and last events, with the run's state at that time. */
   | { readonly type: 'run' | 'end'; readonly run: ReturnType<typeof writeRun> }
   | (OfAttempt & OutputPiece)
-  /** So many bytes from `offset` on are missing: they are not kept, or only on a node that is away. */
+  /** Bytes missing from `offset` on: they were not retained, or exist only on an unreachable node. */
   | (OfAttempt & Gap)
   | (OfAttempt & {
       readonly type: 'execution-ended';
@@ -238,16 +235,15 @@ export type LogEvent =
       readonly reason: string;
       readonly exit_code: number | null;
       readonly signal: string | null;
-      /** What the work has come to. */
       readonly result: JsonOut;
     })
   | (OfAttempt & WorkProgress & { readonly type: 'progress' });
 
 export type OutputPiece = {
   readonly type: 'output';
-  /** `out` and `err` of a job with `streams: split`. */
+  /** `out` or `err` for a job with `streams: split`. */
   readonly stream: StreamName;
-  /** Place of its first byte in all that the attempt has written. */
+  /** Byte offset within the attempt's whole output. */
   readonly offset: number;
   readonly text: string;
 };

@@ -1,4 +1,4 @@
-/** Settings of the whole cluster, which its first start took from flags: what jobs get that do not say, and how long fires are kept. */
+/** Handlers for the cluster settings (job defaults and retention), which are initialised from flags on first start. */
 import { formatDuration } from '../jobs/duration.ts';
 import { ZONE, zoneMistake } from '../jobs/zone-names.ts';
 import { type ClusterSettings, DEFAULT_KEEP_AUDIT_MS } from '../scheduler/state/settings.ts';
@@ -16,7 +16,7 @@ async function getSettings(context: ApiContext, _call: Call): Promise<Answer> {
   return answerOf(context, await context.backend.settings());
 }
 
-/** What is not given stays. */
+/** Omitted settings are left unchanged. */
 async function setSettings(context: ApiContext, call: Call): Promise<Answer> {
   const given = readFields(FIELDS, call.query);
   const {

@@ -1,4 +1,4 @@
-/** What Dkron's clients ask for beside jobs and runs: a restore, counters, the runs of each day, the end of a server. */
+/** Handlers for Dkron compatibility: job import, result counters, daily statistics and server shutdown. */
 import { CodedError, type Fault } from '../base/errors.ts';
 import { choice, count, time } from '../jobs/field-kinds.ts';
 import { writeInstant } from '../jobs/instant.ts';
@@ -25,7 +25,7 @@ export const DKRON = {
 
 type Document = Readonly<Record<string, Json>>;
 
-/** A list that is put at once is no longer than that. */
+/** Jobs per batch of an import. */
 const JOBS_AT_ONCE = 100;
 
 async function restoreJobs(context: ApiContext, call: Call): Promise<Answer> {
@@ -51,7 +51,7 @@ async function restoreJobs(context: ApiContext, call: Call): Promise<Answer> {
     results.push(...some.map(({ earlier: { name } }, place) => outcomeText(name, reasons[place])));
   }
   const headers = warningHeader(unknownFieldWarnings(Object.assign({}, ...jobs.map(({ document }) => document))));
-  // Dkron puts the list into a text, too.
+  // Dkron also returns the list encoded as a string.
   return { status: 200, headers, body: JSON.stringify(results) };
 }
 
@@ -140,8 +140,8 @@ async function leave(context: ApiContext): Promise<Answer> {
 }
 
 /**
- * The content of the field; undefined if the form has none of that name, and the body itself if it is no form. The first line is the
- * boundary, so the type of the request is not needed.
+ * Extracts a field from a multipart form. Returns undefined if the field is missing, or the whole body if it is not a
+ * form. The boundary is read from the first line, so the content type is not needed.
  */
 export function fileInForm(body: Uint8Array, field: string): Uint8Array | undefined {
   const bytes = Buffer.from(body.buffer, body.byteOffset, body.byteLength);

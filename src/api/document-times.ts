@@ -1,4 +1,4 @@
-/** Times of a document that name no offset: they are read on the clock that the job's schedule goes by. */
+/** Interprets job document times that have no UTC offset in the time zone of the job's schedule. */
 import { isJsonMap } from '../jobs/field-kinds.ts';
 import { hasOffset, oddTimeWarning, readInstantIn, writeInstant, writeInstantIn } from '../jobs/instant.ts';
 import type { Job, Json } from '../jobs/job.ts';
@@ -13,11 +13,11 @@ const TIMES = [
 ] as const;
 
 export interface StoredTimes extends Pick<Job, 'startsAtMs' | 'expiresAtMs'> {
-  /** In which the stored job reads its schedule. */
+  /** The time zone of the stored job's schedule. */
   readonly zone: string;
 }
 
-/** Whether a document has times whose meaning depends on a zone. */
+/** Whether the document has a time without a UTC offset. */
 export function hasTimesOfZone(document: Json): boolean {
   const fields = isJsonMap(document) ? Object.entries(document) : [];
   return fields.some(
@@ -27,8 +27,9 @@ export function hasTimesOfZone(document: Json): boolean {
 }
 
 /**
- * `job` has them as those of UTC, and its other fields as they are meant. A text that names the time that the job has already, in UTC or
- * in the zone of then, names it still: clients drop offsets, and files are applied again after a change of the zone.
+ * Re-reads the times of `job`, which were parsed as UTC, in the job's zone. A value that matches the stored time, in
+ * UTC or in the stored zone, keeps that time: clients drop offsets, and files are re-applied after the zone has
+ * changed.
  */
 export function withTimesOfZone(
   job: Job,
@@ -69,6 +70,6 @@ export function withTimesOfZone(
 function clockOf({ schedule, timezone }: Job, { zones, defaultZone }: TimingContext): ZoneTable {
   const parsed = parseSchedule(schedule);
   const zone = parsed.type === 'fault' ? timezone || defaultZone : zoneOf(parsed.schedule, timezone, defaultZone);
-  // What is no zone is a fault of its own.
+  // An invalid zone is reported by the job validation.
   return zones.table(zone) ?? UTC;
 }

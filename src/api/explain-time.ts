@@ -1,4 +1,4 @@
-/** `why`: one nominal time of a job from its schedule to its end, in words; or why it never ran. */
+/** The `why` operation: explains what happened at one scheduled time of a job, or why the job did not run. */
 import { byWhom } from '../jobs/caller.ts';
 import { formatDuration } from '../jobs/duration.ts';
 import { BLACKOUT } from '../jobs/execution.ts';
@@ -30,7 +30,7 @@ export async function explainTime(context: ApiContext, call: Call): Promise<Answ
   const clock = clockIn(context, view.zone);
   const asked = { view, clock };
   const askedMs = readFields(OPERATIONS.why.query, call.query).time?.(clock) ?? null;
-  // Nominal times are shown, and asked for, by the second.
+  // Scheduled times are displayed and queried in whole seconds.
   const time = await backend.nominalTime(call.name, askedMs && Math.floor(askedMs / 1_000) * 1_000);
   if (time === undefined) throw unknownJob(call.name);
   const { atMs, outcome, reason, previousMs, nextMs, isMadeUp = false } = time;
@@ -76,7 +76,7 @@ function hasTimes(job: Job): boolean {
   return startsBy(job).isScheduled && !TIMELESS.has(job.schedule);
 }
 
-/** Of a job without times of its own. Null: none is kept. */
+/** Used for jobs without scheduled times. Returns null if no run is retained. */
 async function newestRun({ backend }: ApiContext, job: string): Promise<FinishedRun | null> {
   const [newest] = (await backend.runs(job))?.items ?? [];
   return (newest && (await backend.run(newest.id))) ?? null;
@@ -84,7 +84,7 @@ async function newestRun({ backend }: ApiContext, job: string): Promise<Finished
 
 const OPEN_RUNS_MAX = 10;
 
-/** A run that seems never to end, and may be in the way of others. */
+/** Describes a run that is stuck because a process keeps its output open. It may be blocking other runs. */
 async function heldRun(context: ApiContext, job: string): Promise<string> {
   const { backend } = context;
   const open = ((await backend.runs(job))?.items ?? []).filter(({ state }) => state === 'running');
@@ -96,7 +96,7 @@ async function heldRun(context: ApiContext, job: string): Promise<string> {
   return holder && held ? `; run ${held.run} goes on at ${held.nodeName}: ${holderWords(holder)}` : '';
 }
 
-/** The newest run that somebody has started and that may not begin now: the times of the schedule say nothing of it. */
+/** Describes the newest manual or enqueued run that is being held back, which the schedule does not account for. */
 async function waitingRun(
   { backend }: ApiContext,
   { job, words, told }: { readonly job: string; readonly words: RunWords; readonly told: string | undefined },
@@ -107,7 +107,7 @@ async function waitingRun(
   return lacking?.heldBy === undefined ? '' : `; run ${run?.id} waits ${waitWords('', lacking)}`;
 }
 
-/** Of a time that was skipped for another run: which one that was. */
+/** Describes the run that caused a scheduled time to be skipped for overlap. */
 async function runInTheWay({ backend }: ApiContext, asked: Asked, atMs: number): Promise<string> {
   const runs = (await backend.runs(asked.view.job.name))?.items ?? [];
   const open = runs.find(
@@ -120,11 +120,11 @@ async function runInTheWay({ backend }: ApiContext, asked: Asked, atMs: number):
 
 interface Asked {
   readonly view: JobView;
-  /** Of the job. */
+  /** In the job's time zone. */
   readonly clock: WallClock;
 }
 
-/** Times in sentences, which people compare with the schedule of the job. */
+/** Formats a time in the job's zone, so that it can be compared with the schedule. */
 function onClock({ clock: { zone } }: Pick<Asked, 'clock'>, instantMs: number): string {
   return zone.zone === 'UTC' ? writeInstant(instantMs) : writeInstantIn(instantMs, zone);
 }
@@ -161,7 +161,7 @@ function answerOf(asked: Asked, time: NominalTime, lacking: Lacking): string {
   }
 }
 
-/** A time of the schedule that has moved is none of the job any more. */
+/** A time that a calendar has moved no longer counts as a scheduled time. */
 function movedText({ calendars, onClosed }: Job): string {
   if (!calendars || onClosed === 'skip') return '';
   return `; times of days that are closed by ${calendars.join(', ')} move to the ${onClosed} business day`;
@@ -177,13 +177,11 @@ function runText(job: Job, found: FinishedRun, lacking: Lacking): string {
   return `it waits ${waitWords(run.reason, lacking)}`;
 }
 
-/** Of a job without times of its own. */
 function newestText(asked: Asked, run: FinishedRun | null, lacking: Lacking): string {
   if (run === null) return '';
   return `; the newest run is from ${onClock(asked, run.run.createdMs)}: ${runText(asked.view.job, run, lacking)}`;
 }
 
-/** Of a run that failed by its time, and not by its work. */
 function blackoutText({ run, executions }: FinishedRun): string {
   const isEnded = run.state !== 'succeeded' && executions.some(({ reason }) => reason === BLACKOUT);
   return isEnded ? ', since a blackout began, in which it must not run' : '';
@@ -196,14 +194,14 @@ function lostText(job: Job, { run, executions }: FinishedRun): string {
   return `, since ${hasLostNode(lost.reason) ? 'a node died' : lost.reason}${wordsOf(lost)}`;
 }
 
-/** Between two attempts nothing runs. */
+/** A run stays `running` between attempts, although nothing is executing. */
 function runningText(executions: readonly ExecutionView[]): string {
   const last = executions.toSorted((left, right) => left.assignedMs - right.assignedMs).at(-1);
   if (last === undefined || executions.some(({ state }) => isOpen(state))) return 'it runs now';
   return `attempt ${last.attempt} ended as ${last.state}, and another one follows`;
 }
 
-/** Behind an attempt that another one follows: when, or what it waits for if its time has come. */
+/** Describes the pending retry: when it is due or, if it is overdue, what it is waiting for. */
 async function nextTry({ backend }: ApiContext, asked: Asked, found: FinishedRun | null, words: RunWords) {
   if (found?.run.state !== 'running' || found.executions.some(({ state }) => isOpen(state))) return '';
   const nextMs = (await backend.run(found.run.id))?.nextTryMs ?? null;
@@ -213,7 +211,7 @@ async function nextTry({ backend }: ApiContext, asked: Asked, found: FinishedRun
   return `; it waits ${waitWords('', await words.lacking({ ...run, state: 'pending' }))}`;
 }
 
-/** Of a job that waits for several others: which of them its next run still needs. */
+/** For a job with several parents, lists those that its next run is still waiting for. */
 function arrivedText(asked: Asked): string {
   const { job, arrived = [] } = asked.view;
   const { parents, isOneEnough } = startsBy(job);
@@ -223,13 +221,13 @@ function arrivedText(asked: Asked): string {
   return `; ${there.join(' and ')} ${there.length === 1 ? 'has' : 'have'} ended so since its last run, and it waits for ${left.join(' and ')}`;
 }
 
-/** What keeps a child from running now. */
+/** Describes what currently prevents a dependent job from running. */
 function whyNoChild(asked: Asked): string {
   const { job, parentStatus = '' } = asked.view;
   return job.disabled ? '; the job is disabled' : pausedNow(asked) || (PARENT_WORDS[parentStatus] ?? '');
 }
 
-/** The newest successes of the parent, if they started no run. */
+/** Describes the latest parent completions, if they started no run. */
 function triggersWithoutRun(asked: Asked): string {
   const { triggered } = asked.view;
   if (triggered?.outcome !== 'skipped' && triggered?.outcome !== 'missed') return '';
@@ -239,7 +237,7 @@ function triggersWithoutRun(asked: Asked): string {
   return `; ${which} started no run: ${FIRE_WORDS[reason]}`;
 }
 
-/** For who asks about the newest time, since it may be long ago for a reason. */
+/** Notes that the job is now disabled or paused, which may be why its latest time is so old. */
 function stateNow(asked: Asked, { atMs, outcome, reason }: NominalTime): string {
   const { job } = asked.view;
   if (!startsBy(job).isScheduled || atMs === null || reason === 'paused') return '';

@@ -1,4 +1,4 @@
-/** `events`: says what has changed, so that whoever shows it need not ask again and again. */
+/** The `events` operation: streams change events, so that clients need not poll. */
 
 import { pauseOn } from '../base/time.ts';
 import { type Changes, isNothing, joinChanges, NOTHING_CHANGED } from '../scheduler/storage/changes.ts';
@@ -8,9 +8,9 @@ import { problem } from './problem.ts';
 import { readEventsQuery } from './query.ts';
 import { unknownJob } from './read-operations.ts';
 
-/** After an event what changes is gathered for so long. */
+/** After each event, further changes are coalesced for this long. */
 const GATHER_MS = 250;
-/** In silence a sign of life is sent so often, so that clients and proxies wait on. */
+/** Heartbeat interval, which keeps clients and proxies from timing out. */
 const BEAT_MS = 5_000;
 
 export async function getEvents(context: ApiContext, call: Call): Promise<Answer> {
@@ -23,7 +23,7 @@ export async function getEvents(context: ApiContext, call: Call): Promise<Answer
   return { status: 200, headers: {}, body: null, events: followChanges(context, job), isEndless: true };
 }
 
-/** Its wait ends with its reader, so that nobody who has gone holds up the stop of a server. */
+/** Closing the stream interrupts its wait, so that a disconnected client cannot delay shutdown. */
 function followChanges(context: ApiContext, job: string | null): AsyncGenerator<AnswerEvent> {
   const reader = { isGone: false, wake: () => {} };
   const events = tellChanges(context, job, reader);
@@ -42,7 +42,7 @@ async function* tellChanges(
   reader: { isGone: boolean; wake: () => void },
 ): AsyncGenerator<AnswerEvent> {
   const { backend, clock, listening } = context;
-  // All that the reader has not taken yet is one change, so that a slow one holds up nothing and costs no more than others.
+  // Unread changes are merged into one, so a slow client blocks nothing and uses no extra memory.
   let pending = NOTHING_CHANGED;
   let index = 0;
   const news = (): Promise<void> =>

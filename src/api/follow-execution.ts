@@ -1,6 +1,6 @@
 /**
- * The output of one execution as events: from the node while it runs there, from the stores of the servers afterwards, by the
- * same offsets. Each part is asked for when the reader has taken the one before.
+ * Streams the output of one execution: from its node while it runs, then from the servers' output stores, with the same
+ * offsets. Each chunk is fetched only after the client has consumed the previous one.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { pauseOn } from '../base/time.ts';
@@ -12,27 +12,27 @@ import type { ApiContext, LogEvent } from './call.ts';
 import { OutputText } from './output-text.ts';
 import { isOpen, readResult } from './views-json.ts';
 
-/** An event, and where in the output to go on after it; null: it is over. */
+/** An event and the output offset at which to resume after it; null after the last event. */
 export interface PlacedEvent {
   readonly event: LogEvent;
   readonly next: number | null;
 }
 
 interface FollowOptions {
-  /** Place in the output. */
+  /** Output offset. */
   readonly from: number;
   readonly isFollowing: boolean;
-  /** After its end its node has more of it than the servers, or knows the streams. */
+  /** After the execution ends, its node has more output than the servers, or can separate stdout from stderr. */
   readonly isOnNode: boolean;
 }
 
-/** Of one event at most. Each may be six times as long as JSON, and has to fit a message of NATS. */
+/** Maximum output per event. JSON escaping can grow it sixfold, and it must fit in a NATS message. */
 const PART_BYTES = 64 * 1024;
-/** A node may keep a question open for so long; after that one that has died is noticed. */
+/** Long-poll timeout for a node, which also bounds how long a dead node goes unnoticed. */
 const WAIT_MS = 5_000;
-/** Between looks at an execution that has not begun, or whose end is not known here yet. */
+/** Poll interval for an execution that has not started, or whose result has not been applied here yet. */
 const LOOK_MS = 200;
-/** For the tail of an output that has just ended to arrive at a server. */
+/** How long to wait for the output of a just-finished execution to reach a server. */
 const ARRIVAL_MS = 5_000;
 
 export async function* followExecution(
@@ -67,7 +67,7 @@ export async function* followExecution(
       continue;
     }
     const newest = await backend.execution(view.job, id);
-    // Its job is deleted.
+    // The job was deleted.
     if (newest === undefined) return;
     view = newest;
     if (!isOpen(view.state)) break;
@@ -78,7 +78,7 @@ export async function* followExecution(
   const { outputBytes, state: outcome, reason, exitCode, signal } = view;
   while (options.isOnNode && text.next < outputBytes) {
     const part = await ask(view.node, 0);
-    // What it lacks may lie on a server.
+    // A server may have the part that the node lacks.
     if (part === null || (part.from > text.next && part.from >= outputBytes - view.storedBytes)) break;
     yield* placed(part, part.from + part.bytes.length >= outputBytes);
   }
@@ -94,7 +94,7 @@ export async function* followExecution(
   yield { event: { type: 'execution-ended', ...place, ...ending }, next: null };
 }
 
-/** Cut where another stream begins. */
+/** Splits the bytes wherever the stream changes. */
 function stretchesOf(from: number, bytes: Uint8Array, changes: NonNullable<OutputPart['streams']>) {
   const all = changes.length === 0 ? [[from, 'both'] as const] : changes;
   return all.map(([start, stream], index) => {
@@ -103,7 +103,7 @@ function stretchesOf(from: number, bytes: Uint8Array, changes: NonNullable<Outpu
   });
 }
 
-/** The end of the output, as much of it as is kept. */
+/** Returns the retained tail of the output. */
 async function storedOutput({ backend }: ApiContext, view: ExecutionView): Promise<Uint8Array> {
   const tail = bytesOfTail(view);
   if (view.storedBytes === 0) return tail;
@@ -111,7 +111,7 @@ async function storedOutput({ backend }: ApiContext, view: ExecutionView): Promi
   return (await backend.output(view.id, Number.POSITIVE_INFINITY, search)) ?? tail;
 }
 
-/** In a row each byte that was not UTF-8 has become a character of three bytes: it counts as one, so that places stay right. */
+/** The row stores each invalid UTF-8 byte as a three-byte U+FFFD. Map it back to one byte to keep offsets right. */
 function bytesOfTail({ outputTail, outputBytes }: ExecutionView): Uint8Array {
   const bytes = Buffer.from(outputTail, 'utf8');
   if (bytes.length <= Math.min(outputBytes, FINISH_TAIL_BYTES)) return bytes;

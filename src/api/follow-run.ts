@@ -1,4 +1,4 @@
-/** `logs`: what a run prints, and with `follow` what it will print, until it has ended. */
+/** The `logs` operation: streams a run's output, with `follow` until the run finishes. */
 import { CodedError, noSuch } from '../base/errors.ts';
 import type { Timer } from '../base/time.ts';
 import { parseExecutionId } from '../jobs/ids.ts';
@@ -14,13 +14,13 @@ import { type LogsQuery, readLogsQuery } from './query.ts';
 import { LOGS_END } from './query-kinds.ts';
 import { isOpen, writeRun } from './views-json.ts';
 
-/** Between looks for further attempts, and for the end of the run. */
+/** Poll interval for new attempts and for the end of the run. */
 const LOOK_MS = 500;
-/** The same while an attempt runs: when it ends there is a look at once. */
+/** Poll interval while an attempt is running; its end triggers an immediate poll. */
 const CALM_LOOK_MS = 2_500;
-/** In silence a sign of life is sent so often, so that clients and proxies wait on. */
+/** Heartbeat interval, which keeps clients and proxies from timing out. */
 const BEAT_MS = 5_000;
-/** Of one run. Each event names the place in all of them. */
+/** Limit per stream, because each event ID holds an offset for every execution. */
 const EXECUTIONS_MAX = 100;
 
 export async function getLogs(context: ApiContext, call: Call): Promise<Answer> {
@@ -52,7 +52,7 @@ async function* counted<Value>({ waiting }: ApiContext, events: AsyncGenerator<V
   }
 }
 
-/** The next event of one execution, once it is there. */
+/** The next event of one execution. */
 interface Step {
   readonly view: ExecutionView;
   readonly source: AsyncGenerator<PlacedEvent>;
@@ -65,7 +65,7 @@ async function* followRun(context: ApiContext, first: FinishedRun, query: LogsQu
   const places = new Map(query.from);
   const sources = new Map<string, AsyncGenerator<PlacedEvent>>();
   const coming = new FirstCome<Step | null>();
-  /** Of those that run, each brings one event at a time. */
+  /** Active executions. Each has one outstanding read. */
   let runningCount = 0;
   const told = ({ event, next }: PlacedEvent, view: ExecutionView): AnswerEvent => {
     places.set(placeOf(view), next ?? 'end');
@@ -88,7 +88,7 @@ async function* followRun(context: ApiContext, first: FinishedRun, query: LogsQu
         if (sources.has(view.id) || from === 'end' || !isMeant(view, query)) continue;
         const source = followExecution(context, view, { from, isFollowing, isOnNode });
         sources.set(view.id, source);
-        // What has ended is told one after another, what runs as it comes.
+        // Finished executions are streamed one after another; active ones are interleaved.
         if (isOpen(view.state)) {
           runningCount += 1;
           step(view, source);
@@ -109,7 +109,7 @@ async function* followRun(context: ApiContext, first: FinishedRun, query: LogsQu
         yield null;
       }
       const newest = await backend.run(run.id);
-      // Its job is deleted, and nobody knows any more what becomes of it.
+      // The job was deleted, so the run's outcome will never be known.
       if (newest === undefined) break;
       ({ run, executions } = newest);
     }
@@ -124,15 +124,15 @@ function isMeant({ node, nodeName }: ExecutionView, query: LogsQuery): boolean {
   return query.node === null || query.node === nodeName || query.node === node;
 }
 
-/** Target and attempt: short, since it stands in each event. */
+/** `target-attempt`, kept short because it appears in every event ID. */
 function placeOf({ id }: ExecutionView): string {
   const { ordinal = 0, attempt = 1 } = parseExecutionId(id) ?? {};
   return `${ordinal}-${attempt}`;
 }
 
 /**
- * Hands over what many promises bring, as it comes. Unlike `Promise.race` again and again, which leaves something behind with each
- * promise that is still open: some of these are for hours.
+ * Yields the results of many promises in completion order. Calling `Promise.race` in a loop would leak a reaction on
+ * every pending promise, and some stay pending for hours.
  */
 export class FirstCome<Value> {
   readonly #come: (() => Value)[] = [];
@@ -152,7 +152,7 @@ export class FirstCome<Value> {
     this.#add(() => value);
   }
 
-  /** Rejects as the promise did whose turn it is. */
+  /** Rejects if the next settled promise rejected. */
   async next(): Promise<Value> {
     for (;;) {
       const take = this.#come.shift();

@@ -1,11 +1,11 @@
-/** What a node checks of itself, for `/readyz` and `carillon health`. It is ready while all checks are ok. */
+/** A node's health checks, for `/readyz` and `carillon health`. The node is ready while all of them pass. */
 export interface Check {
   readonly name: string;
   readonly isOk: boolean;
   readonly detail: string;
 }
 
-/** These have a detail only where an operator should look, also while they are ok. */
+/** For these checks, a detail is a warning even when the check passes. */
 const WARNING = new Set(['servers', 'state', 'disk']);
 
 export function warningsOf(checks: readonly Check[]): string[] {

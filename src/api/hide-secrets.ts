@@ -1,4 +1,4 @@
-/** Clients that may not change jobs see them without the secrets that they hold in plain text. */
+/** Redacts plaintext secrets in jobs for clients below the operator role. */
 import type { Json } from '../jobs/job.ts';
 import { isAtLeast } from '../jobs/role.ts';
 import { withoutPlainSecrets } from '../jobs/secrets/plain-secrets.ts';
@@ -11,7 +11,7 @@ export function hideSecrets(rights: Pick<Rights, 'role'> | undefined, answer: An
   return { ...answer, body: hideIn(answer.body) };
 }
 
-/** Fields of jobs, wherever in an answer they stand. */
+/** Job fields that can contain secrets, at any depth of a response. */
 const HOLDERS: ReadonlySet<string> = new Set(['command', 'executor_config', 'env', 'processors', 'webhook_secret']);
 
 function hideIn(value: JsonOut): JsonOut {
@@ -30,7 +30,7 @@ function hideOptions(path: string, value: JsonOut): JsonOut {
     if (!(own instanceof WrittenJson)) return [name, withoutPlainSecrets(`${path}.${name}`, own as Json)];
     const read = JSON.parse(own.text) as Json;
     const hidden = withoutPlainSecrets(`${path}.${name}`, read);
-    // As it was written, unless something is hidden.
+    // Keep the original JSON text unless something was redacted.
     return [name, JSON.stringify(hidden) === JSON.stringify(read) ? own : hidden];
   });
   return Object.fromEntries(options);

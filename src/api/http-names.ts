@@ -1,5 +1,5 @@
-/** Names that both ends of HTTP write. */
+/** HTTP constants shared by the server and the client. */
 
-/** Who calls, as the client gives itself. */
+/** The caller's self-reported identity. */
 export const CALLER_HEADER = 'Carillon-Caller';
 export const EVENTS_TYPE = 'text/event-stream';

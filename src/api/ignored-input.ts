@@ -1,7 +1,7 @@
 /**
- * Warnings of all that a call says and its operation does not read. From the table of operations, so each new operation has them.
- * The server does the rest of the call: clients of Dkron send members that mean nothing here. But a misspelt filter shows everything,
- * and a misspelt input runs a job without one. A job names its own unknown fields: see `unknown-fields.ts`.
+ * Warns about request fields that the operation does not read, based on the operation table. The request still
+ * proceeds, because Dkron clients send extra fields; but a misspelt filter would silently match everything, and a
+ * misspelt input would be dropped. For unknown job fields, see `unknown-fields.ts`.
  */
 import { plainOf, withNearestName } from '../base/nearest-name.ts';
 import type { Schema } from '../base/shape.ts';
@@ -15,7 +15,9 @@ import type { OperationRow } from './rows/row.ts';
 
 const SHOWN_MAX = 10;
 
-/** Words of other queues for the fields of a run. Programs may send them with a meaning of their own, so they only get a warning. */
+/**
+ * Other queues' names for run fields. Applications may send them with their own meaning, so they only cause a warning.
+ */
 const OTHER_WORDS: ReadonlyMap<string, string> = new Map([
   ['startafter', 'delay'],
   ['runat', 'at'],
@@ -29,7 +31,7 @@ export function ignoredWarnings(door: Door, row: OperationRow, call: Pick<Call, 
   if (call.body.byteLength === 0 && Object.keys(call.query).length === 0) return [];
   const query = Object.keys({ ...row.query, ...QUERY_EVERYWHERE });
   if (body !== undefined) return [...ofQuery(call, query), ...ofShape(body.schema, call)];
-  // Over NATS all fields stand in one object.
+  // Over NATS, all fields arrive in one object.
   if (door === 'nats') return ofObject(call, [...Object.keys(fields), ...query, ...namesIn(row)]);
   return [...ofQuery(call, query, Object.keys(fields)), ...ofBody(call, Object.keys(fields), query)];
 }
@@ -44,7 +46,7 @@ function ofQuery({ query }: Pick<Call, 'query'>, known: readonly string[], field
   ];
 }
 
-/** `name` is that of the job, node or whatever else the operation is about. */
+/** The NATS fields that correspond to the route's path parameters. */
 function namesIn({ http }: OperationRow): readonly string[] {
   const names = http.flatMap((route) => [...route.matchAll(/:(\w+)/g)].map(([, name = '']) => name));
   return [...new Set(names.map((name) => (name === 'id' ? 'id' : 'name')))];
@@ -75,7 +77,7 @@ function ofBody(call: Pick<Call, 'body' | 'name' | 'id'>, fields: readonly strin
   ];
 }
 
-/** What is not JSON is as good as none. */
+/** Returns null if the body is not JSON. */
 export function jsonOf({ body }: Pick<Call, 'body'>): Json {
   try {
     return parseBody(body);

@@ -1,4 +1,4 @@
-/** What differs between two versions of a job, field by field, as its documents have the fields. */
+/** Field-by-field diffs between two versions of a job, using job document field names. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Field } from '../jobs/field.ts';
 import { isJsonMap, type Json, type JsonMap } from '../jobs/field-kinds.ts';
@@ -18,10 +18,10 @@ const FIELDS = JOB_FIELDS as Readonly<Record<string, Field<unknown>>>;
 
 export type ChangeJson = {
   readonly field: string;
-  /** Null: as a job that does not say it. */
+  /** Null if the field is unset. */
   readonly before: JsonOut;
   readonly after: JsonOut;
-  /** The values are not shown. */
+  /** The values are redacted. */
   readonly secret?: true;
 };
 
@@ -42,7 +42,9 @@ export function withoutSecret({ field, before, after }: ChangeJson): ChangeJson 
   return isSecret ? { field, before: null, after: null, secret: true } : { field, before, after };
 }
 
-/** As the state names them: the options of the executor behind a point. How an input was written is a part of it. */
+/**
+ * Takes stored field names, such as `executorConfig.input`. The input's original JSON text is reported as the input.
+ */
 export function shownFields(fields: readonly string[]): readonly string[] {
   return [...new Set(fields.map((field) => (field === `${OPTIONS}${WRITTEN_INPUT}` ? `${OPTIONS}input` : field)))];
 }
@@ -52,7 +54,7 @@ export function nameOfField(field: string): string {
   return FIELDS[field]?.json ?? field;
 }
 
-/** The job as it can be put again: without what is at its default. */
+/** The job as a document that can be put again, without default values. */
 export function writeDocument(job: Job): Readonly<Record<string, JsonOut>> {
   return Object.fromEntries(Object.keys(shortJob(job)).map((field) => [nameOfField(field), writeField(job, field)]));
 }
@@ -73,8 +75,8 @@ const { name: _name, ...OTHERS } = JOB_FIELDS;
 const MEANT_FIELDS = Object.entries(OTHERS) as [keyof Job, Field<unknown>][];
 
 /**
- * By what the fields mean: `@daily` is `0 0 * * *`, and the order of tags is no difference. Maps are compared name by
- * name. `before` undefined: the job is new, and all that it sets is a change.
+ * A semantic diff: `@daily` equals `0 0 * * *`, and tag order is ignored. Maps are compared key by key. If `before` is
+ * undefined, the job is new and every field it sets is a change.
  */
 export function plannedChanges(before: Job | undefined, after: Job): readonly ChangeJson[] {
   const changes = MEANT_FIELDS.flatMap(([key, field]) => {
@@ -87,7 +89,7 @@ export function plannedChanges(before: Job | undefined, after: Job): readonly Ch
   return shown.map(withoutSecret);
 }
 
-/** Of fields that can say one thing in several ways. */
+/** Canonical forms of the fields that have several equivalent spellings. */
 const MEANINGS: Partial<Readonly<Record<keyof Job, (job: Job) => unknown>>> = {
   schedule: ({ schedule, name }) => parseSchedule(schedule, name),
   tags: ({ tags }) => parseTags(tags),
@@ -101,7 +103,7 @@ function meansTheSame(key: keyof Job, before: Job, after: Job): boolean {
   return meaning !== undefined && isDeepStrictEqual(meaning(before), meaning(after));
 }
 
-/** As the executor understands them, with those that it does not know as they are. */
+/** The options as the executor parses them; unknown options are kept as they are. */
 function optionsOf(executor: string, config: JsonMap): unknown {
   const read = readOptions(executor, config);
   if (read.type === 'faults') return config;
@@ -123,7 +125,7 @@ function changesIn(field: string, before: JsonOut, after: JsonOut): readonly Cha
   });
 }
 
-/** In the short form, in which most people write shell jobs. */
+/** Presents shell options as the `command` shorthand, which most job files use. */
 function withCommandLine(changes: readonly ChangeJson[], isNew: boolean): readonly ChangeJson[] {
   return changes.flatMap((change) => {
     if (change.field === 'executor_config.command') return [{ ...change, field: 'command' }];

@@ -1,4 +1,4 @@
-/** From the document that a client sent to the job that is proposed: normalised once, here, and never again. */
+/** Validates a client's job document and normalises it into the job to propose. Jobs are normalised only here. */
 import type { Fault } from '../base/errors.ts';
 import { checkCronLine } from '../jobs/cron-parser-check.ts';
 import type { Field } from '../jobs/field.ts';
@@ -21,12 +21,12 @@ interface ReadJob {
   readonly warnings: readonly string[];
 }
 
-/** `stored`: the job that has the name now, if the document has times without an offset. */
+/** `stored` is the existing job of that name. It is set only if the document has times without an offset. */
 export interface DocumentContext extends JobCheckContext {
   readonly stored?: StoredTimes;
 }
 
-/** Throws `invalid` with all faults at once. `pathName` is the name in the address, for a document without one. */
+/** Throws `invalid` with all validation errors. `pathName`, from the URL, is used if the document has no name. */
 export function readJobDocument(value: Json, context: DocumentContext, pathName?: string): ReadJob {
   if (value === null || typeof value !== 'object' || Array.isArray(value)) {
     const allowed = Array.isArray(value) ? 'a JSON object; a list of jobs goes to PUT /v1/jobs' : 'a JSON object';
@@ -41,7 +41,7 @@ export function readJobDocument(value: Json, context: DocumentContext, pathName?
   const faults: Fault[] = [];
   const named = { ...document, name: name ?? pathName ?? null };
   const { job, declared, warnings: readings, contradictions: found } = readFields(named, context, faults);
-  /** They are at their default, which says nothing of what was meant. */
+  /** Unparsable fields fall back to their defaults, so further errors about them would mislead. */
   const misread = new Set(faults.map(({ field }) => rootOf(field)));
   warnings.push(...oddAtWarnings(declared, context));
   const check = checkJob(job, context);
@@ -55,7 +55,7 @@ export function readJobDocument(value: Json, context: DocumentContext, pathName?
   return { job, warnings: [...warnings, ...readings, ...check.warnings] };
 }
 
-/** A job that a server has taken or checked, and shows to clients without its secrets. */
+/** Parses, without validation, a job that a server has already accepted. Its secrets may be redacted. */
 export function readCheckedJob(document: Document, context: TimingContext): Job {
   return readFields(withFieldNames(document), context, []).job;
 }
@@ -64,7 +64,7 @@ type Document = Readonly<Record<string, Json>>;
 
 const FIELDS = Object.entries(JOB_FIELDS) as [string, Field<unknown>][];
 
-/** `declared`: before its command and its times are written as they are stored. */
+/** `declared` is the job before its command and schedule are normalised. */
 function readFields(document: Document, context: TimingContext & Pick<DocumentContext, 'stored'>, faults: Fault[]) {
   const { job: declared, warnings } = withTimesOfZone(readEach(document, faults), document, context, context.stored);
   const command = document['command'] ?? null;
@@ -74,7 +74,7 @@ function readFields(document: Document, context: TimingContext & Pick<DocumentCo
   return { job, declared, warnings, contradictions };
 }
 
-/** What cannot be read is at its default, so that the rest is checked all the same. */
+/** An unparsable field keeps its default, so that the other fields can still be validated. */
 function readEach(document: Document, faults: Fault[]): Job {
   const read: Record<string, unknown> = { ...JOB_DEFAULTS };
   for (const [key, { json, kind }] of FIELDS) {
@@ -83,13 +83,13 @@ function readEach(document: Document, faults: Fault[]): Job {
     if (meant !== undefined) read[key] = meant;
   }
   const declared = read as unknown as Job;
-  // Workers of one job are many so that they share its runs.
+  // Workers share a job's runs, so each run goes to one worker by default.
   const job = declared.executor === 'worker' ? { ...declared, targets: declared.targets ?? 1 } : declared;
   if (job.schedule.trim() !== '') return job;
   return { ...job, schedule: startsByEvents(job) && startsBy(job).parents.length === 0 ? '@manually' : '' };
 }
 
-/** Which fields are judged by others: where one of these was left out, a fault of the field may be no fault at all. */
+/** Fields whose validity depends on others. If one of those was unparsable, the error may be spurious. */
 const JUDGED_BY: Readonly<Record<string, readonly string[]>> = {
   schedule: ['parent_job', 'after'],
   executor: ['command'],
@@ -101,12 +101,12 @@ function followsFrom({ field }: Fault, misread: ReadonlySet<string>): boolean {
   return misread.has(root) || (JUDGED_BY[root] ?? []).some((judge) => misread.has(judge));
 }
 
-/** A path such as `tags.web` is one of the field `tags`. */
+/** Maps a path such as `tags.web` to its field, `tags`. */
 function rootOf(field: string): string {
   return field.split(/[.[]/, 1)[0] ?? field;
 }
 
-/** cron-parser takes some 100 µs for a line, and most jobs share a few lines; when the cache is full it starts anew. */
+/** cron-parser takes about 100 µs per expression, and most jobs share a few. Cleared when full. */
 const opinions = new Map<string, Fault | undefined>();
 const OPINIONS_MAX = 4_096;
 
@@ -123,7 +123,7 @@ function opinionOn(line: CronLine): Fault | undefined {
   return fault;
 }
 
-/** `command` is short for the shell executor; beside anything that says otherwise it is a fault. */
+/** Expands the `command` shorthand into the shell executor, and reports settings that conflict with it. */
 function withCommand(job: Job, command: string, faults: Fault[]): Job {
   const config = job.executorConfig ?? {};
   const says = (field: string, value: unknown, allowed: string): void => {
@@ -142,7 +142,7 @@ function subjectOf(value: object): string {
   return typeof name === 'string' && name !== '' ? `job ${shorten(name, 60)}` : 'job';
 }
 
-/** The keys of maps are the client's, of any length. */
+/** Field paths include client-supplied map keys of any length. */
 const FIELD_LENGTH_MAX = 200;
 
 function withShortValue(fault: Fault): Fault {

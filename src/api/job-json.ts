@@ -1,4 +1,4 @@
-/** A job as clients see it: Dkron's fields with its zero values, and ours beside them. */
+/** Serialises jobs for clients: Dkron's fields, with Go's zero values, plus Carillon's own. */
 import { callerText } from '../jobs/caller.ts';
 import type { Field } from '../jobs/field.ts';
 import { writeInstant } from '../jobs/instant.ts';
@@ -15,17 +15,17 @@ import { writeOptions } from './written-options.ts';
 
 type JobJson = Readonly<Record<string, JsonOut>>;
 
-/** The job alone, with its version for `If-Match`. */
+/** A single-job response, with an ETag for `If-Match`. */
 export function jobAnswer(view: JobView, body: JobJson, headers: Answer['headers'] = {}): Answer {
   return { status: 200, headers: { ETag: `"${view.modifiedIndex}"`, ...headers }, body, isPlain: isPlainJob(view) };
 }
 
-/** Whether JSON.stringify writes the job as `writeJob` means it. */
+/** Whether `JSON.stringify` can serialise the result of `writeJob` correctly. */
 export function isPlainJob({ job }: JobView): boolean {
   return job.executorConfig?.[WRITTEN_INPUT] === undefined;
 }
 
-/** What only the server may say, as answers show it. Clients of Dkron send a whole job back: taken and ignored. */
+/** Server-generated fields. Dkron clients send whole jobs back, so these are accepted and ignored. */
 export const READ_ONLY_FIELDS: readonly string[] = [
   'id',
   'success_count',
@@ -55,15 +55,15 @@ export const READ_ONLY_FIELDS: readonly string[] = [
 const FIELDS = Object.entries(JOB_FIELDS) as [keyof typeof JOB_FIELDS, Field<unknown>][];
 
 /**
- * Answers have each field that is as old as this feature level. Of later ones they have those that say something: a program that puts
- * what it gets knows no others.
+ * Fields up to this feature level are always included. Newer fields are omitted at their default, so that older clients
+ * can put back what they get.
  */
 const ALWAYS_SHOWN_LEVEL = 6;
 const isAlwaysShown = ({ level = 1 }: Field<unknown>): boolean => level <= ALWAYS_SHOWN_LEVEL;
 
 /**
- * All names in their order. It is copied for each job: an object that gets so many names one after another is a hash table, and
- * many times as slow to make and to write.
+ * `BLANK` has all keys in order and is copied for each job. Adding this many keys one by one would put the object into
+ * dictionary mode, which is many times slower to build and serialise.
  */
 const SHOWN = FIELDS.flatMap(([, field]) => (isAlwaysShown(field) ? [field.json] : []));
 const NAMES = new Set(['id', ...SHOWN, ...READ_ONLY_FIELDS]);
@@ -71,9 +71,9 @@ for (const name of ['run', 'warnings', 'taken', 'quarantine', 'by', 'waiting_sin
   NAMES.delete(name);
 const BLANK = JSON.parse(`{${[...NAMES].map((name) => `"${name}":null`).join()}}`) as JobJson;
 
-/** `nowMs`: a pause that is over by then is none. */
+/** Omits a pause that has expired by `nowMs`. */
 export function writeJob(view: JobView, nowMs: number): JobJson {
-  // A server of an earlier build may have answered, which does not know every field.
+  // The view may come from an older server that lacks some fields.
   const job = fullJob(view.job);
   const shown = { ...BLANK } as Record<string, JsonOut>;
   shown['id'] = job.name;
@@ -119,7 +119,7 @@ function writeQuarantine({ sinceMs, index, commands }: Quarantine): JobJson {
   return { since: writeInstant(sinceMs), index, commands };
 }
 
-/** What came after the first release, and says nothing with this value. */
+/** Fields added after the first release, with their default values. */
 const LATER: ReadonlyMap<string, JsonOut> = new Map([
   ...FIELDS.filter(([, { level = 1 }]) => level > 1).map(
     ([, { json, kind, standard }]) => [json, standard === null ? null : kind.write(standard)] as const,
@@ -130,7 +130,7 @@ const LATER: ReadonlyMap<string, JsonOut> = new Map([
 ]);
 
 /**
- * For the command line, which prints what it is sent: that of the first release puts no document with fields that it does not know.
+ * Omits newer fields at their default: the first release's CLI prints what it gets, but refuses to put unknown fields.
  */
 export function writeBriefJob(view: JobView, nowMs: number): JobJson {
   const { by: _by, ...known } = view;
@@ -138,7 +138,7 @@ export function writeBriefJob(view: JobView, nowMs: number): JobJson {
   return Object.fromEntries(fields.filter(([name, value]) => !LATER.has(name) || LATER.get(name) !== value));
 }
 
-/** `label`: null for one of all jobs; a job's own has none. */
+/** `label` is null for a pause of all jobs, and absent for a pause of one job. */
 export function writePause({ reason, sinceMs, untilMs, label, by }: PauseView): JobJson {
   return {
     reason,

@@ -1,20 +1,20 @@
-/** JSON in and out of the doors: read with bounds, written with exact integers. */
+/** JSON for the transports: parsing with size and depth limits, and serialising with exact integers. */
 import { CodedError, type Fault } from '../base/errors.ts';
 import { decodeText, JSON_DEPTH_MAX, parseJsonText } from '../base/text.ts';
 import { isJsonMap } from '../jobs/field-kinds.ts';
 import type { Json } from '../jobs/job.ts';
 
 export const BODY_BYTES_MAX = 1024 * 1024;
-/** An entry of the log has no more; where a body is too large, who sends a job needs this limit. */
+/** A job must fit in one Raft log entry, so "body too large" errors mention this lower limit too. */
 export const OF_A_JOB = 'and of a job 524288';
-/** Jobs that one call puts. */
+/** Maximum jobs per request. */
 export const LIST_JOBS_MAX = 500;
-/** Jobs that one entry puts: no server does anything else meanwhile. */
+/** Maximum jobs per log entry; applying an entry blocks every server. */
 export const TOGETHER_MAX = 50;
-/** Far above any job; it bounds the work of what follows. */
+/** Bounds later processing. Far more than any job needs. */
 const VALUES_MAX = 100_000;
 
-/** JSON that is written as it is, such as numbers that JavaScript would round. */
+/** JSON text that is emitted verbatim, such as numbers that JavaScript would round. */
 export class WrittenJson {
   readonly text: string;
 
@@ -23,7 +23,7 @@ export class WrittenJson {
   }
 }
 
-/** What the doors write: JSON, and integers beyond 2^53 as `bigint`. */
+/** A response value: JSON, plus `bigint` for integers above 2^53. */
 export type JsonOut =
   | WrittenJson
   | null
@@ -34,12 +34,12 @@ export type JsonOut =
   | readonly JsonOut[]
   | { readonly [key: string]: JsonOut | undefined };
 
-/** Throws `invalid` or `too-large`; what it returns is neither deep nor able to touch a prototype. */
+/** Throws `invalid` or `too-large`. The result has bounded depth and no `__proto__` keys. */
 export function parseJson(bytes: Uint8Array): Json {
   return checkJson(parseBody(bytes));
 }
 
-/** What it returns is for {@link checkJson}, as a whole or in parts. */
+/** The caller must pass the result, whole or in parts, to {@link checkJson}. */
 export function parseBody(bytes: Uint8Array): Json {
   if (bytes.byteLength > BODY_BYTES_MAX) throw tooLarge(bytes.byteLength);
   return parseJsonText(decodeText(bytes, 'the body'), 'the body') as Json;
@@ -67,7 +67,7 @@ function tooLarge(sizeBytes: number): CodedError {
   );
 }
 
-/** As `JSON.stringify`, but for `bigint`, which it refuses, and `WrittenJson`. Absent fields are left out. */
+/** Like `JSON.stringify`, but supports `bigint` and `RawJson`. Undefined fields are omitted. */
 export function writeJson(value: JsonOut): string {
   switch (typeof value) {
     case 'string':
@@ -94,7 +94,7 @@ export function writeJson(value: JsonOut): string {
   return `{${text}}`;
 }
 
-/** With Dkron's four blanks a level, for `?pretty`. */
+/** For `?pretty`. Indents by four spaces, like Dkron. */
 export function writePrettyJson(value: JsonOut, indent = ''): string {
   if (value === null || typeof value !== 'object' || value instanceof WrittenJson) return writeJson(value);
   const deeper = `${indent}    `;
@@ -108,12 +108,12 @@ export function writePrettyJson(value: JsonOut, indent = ''): string {
   return items.length === 0 ? `${open}${close}` : `${open}\n${items.join(',\n')}\n${indent}${close}`;
 }
 
-/** For messages: no client gets its megabyte back. */
+/** Truncates client input for use in a message. */
 export function shorten(text: string, lengthMax: number): string {
   return text.length <= lengthMax ? text : `${text.slice(0, lengthMax)}…`;
 }
 
-/** A value as a fault shows it. */
+/** Truncates a value for a validation error. */
 export function shortenValue(value: unknown): JsonOut {
   if (value === undefined || value === null) return null;
   if (typeof value === 'string') return shorten(value, 100);
@@ -121,10 +121,10 @@ export function shortenValue(value: unknown): JsonOut {
   return shorten(JSON.stringify(value) ?? typeof value, 100);
 }
 
-/** Code that copies keys one by one, such as that of clients and of functions, would replace a prototype with its value. */
+/** Client or function code that copies keys one by one would overwrite a prototype with this key. */
 const UNSAFE_KEY = '__proto__';
 
-/** `"key":`, for the few names that answers are made of; a client's own names come in as long as there is room. */
+/** Caches `"key":` for the few keys that responses use. Client-supplied keys are cached while there is room. */
 const KEY_TEXTS = new Map<string, string>();
 const KEY_TEXTS_MAX = 1_000;
 const KEY_LENGTH_MAX = 64;
@@ -139,7 +139,7 @@ function keyText(key: string): string {
 
 /** Printable ASCII without quote and backslash. */
 const PLAIN = /^[ !#-[\]-~]*$/;
-/** Up to here a look at each character is quicker than the call. */
+/** Up to this length, the regex test is faster than `JSON.stringify`. */
 const PLAIN_LENGTH_MAX = 200;
 
 function quote(text: string): string {

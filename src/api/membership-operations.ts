@@ -1,4 +1,4 @@
-/** Who the servers of the cluster are: looking, adding, replacing, removing, handing over. Servers are called by name. */
+/** Handlers for Raft membership: status, add, promote, replace, remove and leadership transfer. */
 import { CodedError, type ErrorCode } from '../base/errors.ts';
 import type { MembershipRequest } from '../calls/membership-requests.ts';
 import type { Configuration, ConfigurationChange, PeerStatus, RaftStatus } from '../raft/raft-protocol.ts';
@@ -25,7 +25,7 @@ async function getCluster(context: ApiContext, _call: Call): Promise<Answer> {
   return carryOut(context, { type: 'status' });
 }
 
-/** A server that waits for a cluster becomes a learner, and votes once it has the log. */
+/** The waiting server joins as a learner and becomes a voter once it has caught up. */
 async function addServer(context: ApiContext, call: Call): Promise<Answer> {
   const { name, isLearner } = readServerQuery(call);
   const servers = await context.backend.servers();
@@ -53,7 +53,7 @@ async function removeServer(context: ApiContext, call: Call): Promise<Answer> {
   return change(context, call, removed, { operation: 'server-remove', change: { type: 'remove', node: removed.node } });
 }
 
-/** The lost one leaves in the same step in which the new one begins to vote. */
+/** The lost server is removed in the same configuration change that promotes the new one. */
 async function replaceServer(context: ApiContext, call: Call): Promise<Answer> {
   const { name, with: other } = readServerQuery(call);
   const servers = await context.backend.servers();
@@ -89,7 +89,7 @@ async function change(
   return carryOut(context, { type: 'configure', change: wanted, ...whose });
 }
 
-/** Before it is done: a server that removes itself could not say it afterwards. Without a leader neither can be done. */
+/** Writes the audit entry first, since a server that removes itself could not do so afterwards. Both need a leader. */
 async function noted(context: ApiContext, call: Call, about: Note): Promise<Answer | undefined> {
   const failed = await note(context, call, about);
   return failed && failure(context.backend, failed);
@@ -111,7 +111,7 @@ async function failure(
   return problem(code, why === undefined ? message : `nothing was changed: ${why}`);
 }
 
-/** Who waits for a leader that cannot come has to know which servers to start, or that another one is to be asked. */
+/** Explains why there is no leader: which servers to start, or that the caller should try another server. */
 async function whyNone(backend: ApiContext['backend']): Promise<string | undefined> {
   const { checks } = await backend.health();
   const removed = checks.find(({ name, isOk }) => name === 'member' && !isOk);
@@ -133,7 +133,9 @@ function pickWaiting({ waiting, level }: KnownServers, name: string): KnownServe
   return found;
 }
 
-/** Two servers of a name, one of them lost, are more voters than before and no more that answer. */
+/**
+ * Adding a server under a lost server's name would raise the quorum size while the lost one still counts as a voter.
+ */
 function takenName({ waiting }: KnownServers, { name, node }: KnownServer): CodedError {
   const isLost = waiting.some((server) => server.name === name);
   const remedy = isLost
@@ -145,7 +147,7 @@ function takenName({ waiting }: KnownServers, { name, node }: KnownServer): Code
   );
 }
 
-/** By name or by the first characters of its id, as logs show it. */
+/** Finds a server by name, or by an ID prefix as shown in logs. */
 function pick(servers: readonly KnownServer[], name: string, what: string, listed: string): KnownServer {
   const named = servers.filter((server) => server.name === name);
   const found = named.length > 0 ? named : name.length >= 8 ? servers.filter(({ node }) => node.startsWith(name)) : [];
@@ -177,7 +179,7 @@ function writeCluster(status: RaftStatus, leader: string | null, { known, waitin
     last_index: lastIndex,
     first_index: firstIndex,
     feature_level: level.featureLevel,
-    // No change is under way.
+    // No membership change is in progress.
     settled: isConfigurationCommitted && [...members.values()].every((role) => role === 'voter' || role === 'learner'),
     servers: [...members]
       .map(([node, role]) => {
@@ -197,11 +199,11 @@ function writeCluster(status: RaftStatus, leader: string | null, { known, waitin
   };
 }
 
-/** Null: the leader itself. Undefined: it knows nothing of that one yet. */
+/** `peer` is null for the leader itself, and undefined if nothing is known about the server yet. */
 function writePeer(peer: PeerStatus | null | undefined, status: RaftStatus) {
   if (peer === null) return { alive: true, match_index: status.lastIndex, replication: 'leader', wounded: false };
   if (peer === undefined) {
-    // Only a leader knows who is well.
+    // Only the leader tracks liveness.
     const alive = status.role === 'leader' ? false : null;
     return { alive, match_index: 0, replication: 'none', wounded: false };
   }

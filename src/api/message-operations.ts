@@ -1,4 +1,4 @@
-/** What became of messages, and a test of their way. */
+/** Handlers that list undelivered notifications and send test notifications. */
 import { withNearestName } from '../base/nearest-name.ts';
 import { writeInstant } from '../jobs/instant.ts';
 import type { Job } from '../jobs/job.ts';
@@ -35,7 +35,7 @@ async function testMessages(context: ApiContext, call: Call): Promise<Answer> {
   return { status: 200, headers: {}, body };
 }
 
-/** Receivers in the `notify` of a job that would get nothing from this server. */
+/** Warns about channels in the job's `notify` that this server cannot deliver to. */
 export function receiverWarnings({ notify }: Job, { receivers, hasMail }: ApiContext['messages']): readonly string[] {
   if (notify === null) return [];
   const names = notify.to ?? [OWNER];

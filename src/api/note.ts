@@ -1,9 +1,9 @@
-/** Tells the record of who did what of a call that changes no row of the state. */
+/** Writes audit entries for operations that do not change the replicated state. */
 import type { Note } from '../scheduler/state/audit-rows.ts';
 import type { Failed } from './backend/backend.ts';
 import type { ApiContext, Call } from './call.ts';
 
-/** Gives why nobody could write it down. */
+/** Returns the failure if the entry could not be written. */
 export async function note(
   { backend, makeRequestId }: Pick<ApiContext, 'backend' | 'makeRequestId'>,
   { by }: Pick<Call, 'by'>,

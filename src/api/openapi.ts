@@ -1,8 +1,4 @@
-/**
- * The OpenAPI document (3.1) of the table of operations. Shapes with a title become components, and all places refer to them.
- *
- *   rows ──► paths with parameters, bodies and answers ──► components
- */
+/** Generates the OpenAPI 3.1 document from the operation table. Schemas with a title become shared components. */
 import type { Schema } from '../base/shape.ts';
 import { AS_OF_HEADER, STALE_HEADER } from '../jobs/staleness.ts';
 import type { JsonOut } from './json-text.ts';
@@ -92,7 +88,7 @@ function operation(row: OperationRow, { id, url, everywhere, components }: Place
       : fields !== undefined
         ? { content: { 'application/json': { schema: fieldsSchema(fields) } } }
         : undefined;
-  // A run that goes on is answered with the same fields, as far as there are any.
+  // A run that is still active is returned with the same fields, as far as they are known.
   const goesOn = 'wait' in query && changes === 'runs' ? { '202': { description: 'the run goes on', content } } : {};
   const problem = { 'application/problem+json': { schema: reference(PROBLEM.schema, components) } };
   const headers = row.isRead === true ? { headers: READ_HEADER_REFERENCES } : {};
@@ -122,7 +118,7 @@ function parameters(params: Params): Json[] {
   );
 }
 
-/** With the role that the field needs, if the operation itself needs a lower one. */
+/** The field's description, plus its role if that is higher than the operation's. */
 export function meaningOf({ meaning, role }: Params[string]): string {
   return role === undefined ? meaning : `${meaning}; needs the role ${role}`;
 }
@@ -137,7 +133,7 @@ function fieldsSchema(fields: Params): Json {
   return { type: 'object', properties: Object.fromEntries(properties) };
 }
 
-/** The schema with a reference in place of each shape that has a title, which goes to the components. */
+/** Moves each titled schema into `components` and replaces it with a `$ref`. */
 function reference({ title, ...schema }: Schema, components: Map<string, Json>): Json {
   const inside = (one: Schema): Json => reference(one, components);
   const whole: Json = {

@@ -1,7 +1,6 @@
 /**
- * The operations, each written down once: where the doors find it, what it reads, what it answers and what it changes, each field
- * with its meaning. From this table come the routes, the subjects, the checks of a query, the OpenAPI document, the reference and
- * what our own clients ask. The code of an operation stands under its name in `operations.ts`.
+ * The table of all API operations. Routes, NATS subjects, query validation, the OpenAPI document, the reference and our
+ * clients' requests are all derived from it. `operations.ts` maps each operation to its handler.
  */
 import { yesOrNo } from './query-kinds.ts';
 import { ACCESS_OPERATIONS } from './rows/access.ts';
@@ -35,7 +34,7 @@ export type OperationName = keyof typeof OPERATIONS;
 
 export const OPERATION_ROWS = Object.entries(OPERATIONS) as readonly (readonly [OperationName, OperationRow])[];
 
-/** Read by every operation. */
+/** Query fields that every operation accepts. */
 export const QUERY_EVERYWHERE = {
   pretty: param(yesOrNo, 'indents the answer'),
   consistent: param(yesOrNo, '`true`: waits for everything that any server acknowledged before'),

@@ -1,15 +1,10 @@
 /**
- * What clients can ask for, once, for all doors: an operation takes what a door has read, talks to the backend and
- * gives an answer. Doors differ in how they find the operation and how they write the answer, in nothing else.
+ * Dispatches requests to their handlers, for all transports. Transports differ only in how they find the operation and
+ * write the response.
  *
- *   HTTP ─┐                          ┌─► read-operations.ts  (jobs, executions, fires, runs, nodes)
- *         ├─► Call ─► perform ───────┼─► put-jobs.ts, put-list.ts
- *   NATS ─┘             │            ├─► run-operations.ts   (run, stop, exec)
- *                       │            ├─► start-by-event.ts   (webhooks)
- *                       │            ├─► work-operation.ts   (programs that do the work of jobs)
- *                       │            ├─► write-operations.ts (delete, enable, pause, drain, limits)
- *                       │            └─► membership-operations.ts (the servers of the cluster)
- *                       └─ failures become problems, requests are counted
+ *   HTTP ─┐
+ *         ├─► ApiRequest ─► perform ─► authorize ─► handler ─► Backend
+ *   NATS ─┘                    └─ turns errors into problem responses and records metrics
  */
 import { CodedError } from '../base/errors.ts';
 import { stalenessHeaders, stalenessWarning } from '../jobs/staleness.ts';
@@ -55,7 +50,7 @@ import { refuseLate } from './until.ts';
 import { doWork } from './work-operation.ts';
 import { WRITES } from './write-operations.ts';
 
-/** Never rejects: a failure is an answer. */
+/** Never rejects: errors become problem responses. */
 export async function perform(context: ApiContext, door: Door, operation: Operation, call: Call): Promise<Answer> {
   const { name } = operation;
   const startedMs = context.clock.monotonic();
@@ -68,7 +63,6 @@ export async function perform(context: ApiContext, door: Door, operation: Operat
   return answer;
 }
 
-/** It describes whatever this node takes. */
 async function describeApi({ operations, version }: ApiContext): Promise<Answer> {
   return { status: 200, headers: {}, body: openApiDocument(operations, QUERY_EVERYWHERE, version), isPlain: true };
 }
@@ -105,7 +99,7 @@ const DONE_BY: Readonly<Record<OperationName, Operation['run']>> = {
   work: doWork,
 };
 
-/** Each row of the table with the code that does it. */
+/** Every operation with its handler. */
 export const API: readonly Operation[] = OPERATION_ROWS.map(([name, row]) => ({ ...row, name, run: DONE_BY[name] }));
 
 async function attempt(whole: ApiContext, door: Door, operation: Operation, given: Call): Promise<Answer> {
@@ -130,7 +124,7 @@ async function read(context: ApiContext, { name, run }: Operation, call: Call): 
     await backend.catchUp();
     return run(context, call);
   }
-  // A server may catch up during a read, so it is checked first. A long poll shows the state at its end.
+  // Check staleness first, since the server may catch up during the read. A long poll is checked at its end instead.
   const isLongPoll = call.query['wait'] !== undefined;
   const before = isLongPoll ? null : await backend.staleness();
   const answer = await look(context, run, call).catch((error: unknown) =>
@@ -143,8 +137,8 @@ async function read(context: ApiContext, { name, run }: Operation, call: Call): 
 }
 
 /**
- * What a client has just been told of by one server, it may ask of another one, behind a load balancer for instance: so
- * "there is none" is said only after a look at the newest state. While nobody leads, what is here has to do.
+ * Retries a "not found" after catching up with the leader: behind a load balancer, a client may ask for something that
+ * another server has just created. Without a leader, the local result stands.
  */
 async function look(context: ApiContext, run: Operation['run'], call: Call): Promise<Answer> {
   const { backend } = context;

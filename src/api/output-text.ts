@@ -1,4 +1,4 @@
-/** Outputs as text: whole characters of what comes in parts, lines that say who prints, and a last line that says why it failed. */
+/** Turns execution output into text: decodes chunks, prefixes lines with node names, and appends the failure reason. */
 import { stripVTControlCharacters } from 'node:util';
 import { readableText } from '../base/readable-text.ts';
 import { continuationBytes, unfinishedBytes } from '../base/text.ts';
@@ -9,23 +9,23 @@ import { shorten } from './json-text.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
-/** Makes text of an output that comes in parts, and never cuts within a character. */
+/** Decodes output chunks without splitting a UTF-8 character. */
 export class OutputText {
-  /** Place of the byte that is wanted next. */
+  /** Offset of the next byte to fetch. */
   next: number;
-  /** The beginning of a character whose rest is still to come. */
+  /** The leading bytes of an incomplete character. */
   #begun: Uint8Array = NO_BYTES;
 
   constructor(from: number) {
     this.next = from;
   }
 
-  /** Where to go on for whoever has read all that was given. */
+  /** The offset at which a client resumes after reading everything emitted so far. */
   get read(): number {
     return this.next - this.#begun.length;
   }
 
-  /** Bytes that it has already are left out. `isLast`: no rest of a character is to come. */
+  /** Skips bytes that were already seen. `isLast` flushes an incomplete character. */
   take(from: number, bytes: Uint8Array, isLast = false, stream: StreamName = 'both'): readonly (Gap | OutputPiece)[] {
     const pieces: (Gap | OutputPiece)[] = [];
     let fresh = bytes.subarray(Math.max(0, this.next - from));
@@ -52,22 +52,22 @@ interface Printed {
   readonly text: string;
 }
 
-/** A line that does not end goes out in parts of this size. */
+/** An unterminated line is flushed once it exceeds this length. */
 const LINE_MAX = 64 * 1024;
 
-/** The output of a run as text for people: where several nodes print, each line has its node in front. */
+/** Formats a run's output for people. With several nodes, each line is prefixed with its node. */
 export class OutputLines {
   readonly #isShared: boolean;
-  /** Of each execution, while several print: the line that has not ended yet. */
+  /** The unterminated line of each execution, if there are several nodes. */
   readonly #begun = new Map<string, string>();
-  /** The execution whose text came last, and whether that ended with its line. */
+  /** The execution that wrote last, and whether it ended with a newline. */
   #last = { execution: '', isEnded: true };
 
   constructor(isShared: boolean) {
     this.#isShared = isShared;
   }
 
-  /** Of one node alone, text stays as it is; only a further attempt begins on a line of its own. */
+  /** Output from a single node is unchanged, except that each attempt starts on a new line. */
   take({ execution, node_name: node, text }: Printed): string {
     if (!this.#isShared) {
       const isCut = execution !== this.#last.execution && !this.#last.isEnded;
@@ -81,7 +81,7 @@ export class OutputLines {
     return [...lines, ...(isLong ? [last] : [])].map((line) => `${node} | ${line}\n`).join('');
   }
 
-  /** What is left of the last line of an execution that has ended. */
+  /** Flushes the unterminated line of a finished execution. */
   rest({ execution, node_name: node }: Omit<Printed, 'text'>): string {
     const begun = this.#begun.get(execution) ?? '';
     this.#begun.delete(execution);
@@ -89,7 +89,7 @@ export class OutputLines {
   }
 }
 
-/** What the events of a run say about its output, as text alone. What is missing is marked. */
+/** Renders log events as plain text, marking any gaps. */
 export async function* plainText(events: AsyncGenerator<AnswerEvent>): AsyncGenerator<string> {
   let lines = new OutputLines(false);
   for await (const told of events) {
@@ -105,16 +105,16 @@ export function gapText({ bytes }: { readonly bytes: number }): string {
   return `${bytes} bytes of output are missing`;
 }
 
-/** The fields of an execution, as in answers. */
+/** Execution fields, as they appear in responses. */
 export interface Ended {
-  /** null while it is open. */
+  /** Null while the execution is active. */
   readonly outcome?: unknown;
   readonly reason?: unknown;
 }
 
 /**
- * Why an attempt failed, as the last line of its output: clients of Dkron look nowhere else. The line is added when an
- * answer is written; it is not stored, and `output_bytes` does not count it.
+ * Appends the failure reason as a last line, because Dkron clients look only at the output. The line is not stored, and
+ * `output_bytes` does not include it.
  */
 export function withEndingLine(output: string, ended: Ended): string {
   const line = endingLine(ended);
@@ -122,13 +122,12 @@ export function withEndingLine(output: string, ended: Ended): string {
   return `${output}${separator}${line}`;
 }
 
-/** What the job itself has printed. */
 export function withoutEndingLine(output: string, ended: Ended): string {
   const line = endingLine(ended);
   return output.endsWith(line) ? output.slice(0, output.length - line.length) : output;
 }
 
-/** Empty where there is nothing to explain. */
+/** Returns '' for an active or successful execution. */
 export function endingLine({ outcome, reason }: Ended): string {
   if (typeof outcome !== 'string' || outcome === 'succeeded') return '';
   const why = typeof reason === 'string' ? reason : '';
@@ -138,9 +137,11 @@ export function endingLine({ outcome, reason }: Ended): string {
   return outcome === 'failed' ? `${why}\n` : `${outcome}: ${why}\n`;
 }
 
-/** Without colours, and of a line that was written over, such as a progress bar, what stood there last. */
+/**
+ * The last non-empty line, without colour codes. For a redrawn line such as a progress bar, returns its final state.
+ */
 export function lastLine(output: string): string {
-  // From the end on: a list of runs asks for many.
+  // Scan backwards: run lists call this for many outputs.
   for (let end = output.length; end > 0; ) {
     const start = output.lastIndexOf('\n', end - 1) + 1;
     const line = stripVTControlCharacters(output.slice(start, end)).trimEnd();

@@ -1,10 +1,10 @@
-/** Times in requests that must not be in the past. */
+/** Parses request times that must be in the future. */
 import { type WallClock, writeInstantIn } from '../jobs/instant.ts';
 import { readEnd, UNTIL } from '../jobs/pause.ts';
 import type { ZoneTable } from '../jobs/zone.ts';
 import { fault } from './query.ts';
 
-/** A time that a call names. Throws if it cannot be read, or passed more than `graceMs` ago. */
+/** Throws if the time is invalid or more than `graceMs` in the past. */
 export function readToCome(field: string, text: string, clock: WallClock, graceMs = 0): number {
   const atMs = readEnd(text, clock);
   if (atMs === undefined) throw fault(field, text, UNTIL, 'cannot be read as a time');

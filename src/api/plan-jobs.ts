@@ -1,6 +1,6 @@
 /**
- * `plan`: what a list of jobs would change, without a change. Each job is checked as a put checks it. The parent is for the caller to
- * look for, who may send it with another list, or delete it.
+ * The `plan` operation: a dry run that shows what a list of jobs would change. Jobs are validated as for a put, except
+ * that missing parents are left to the caller, who may create or delete them in another request.
  */
 import { isJsonMap } from '../jobs/field-kinds.ts';
 import { writeInstant } from '../jobs/instant.ts';
@@ -20,7 +20,7 @@ import { refusalOf, wishOf } from './wanted-job.ts';
 export async function planJobs(context: ApiContext, call: Call): Promise<Answer> {
   const { backend } = context;
   const documents = readList(call);
-  // Whoever has just changed a job at another server must not be shown that change again.
+  // Do not show a change that the caller has just made through another server.
   await backend.catchUp();
   const { limits } = await backend.limits();
   const answers: JsonOut[] = [];
@@ -54,7 +54,7 @@ async function planJob(context: ApiContext, call: Call, { document, limits }: Pl
   if (calendar) throw refusalOf(wish, { code: 'invalid', message: calendar, field: 'calendars' });
 
   const before = stored && fullJob(stored.job);
-  // By guesses that are no change, a viewer could find out a password.
+  // Otherwise a viewer could confirm a guessed password by seeing no change.
   const seesAll = before === undefined || isAtLeast(call.rights?.role ?? 'admin', 'operator');
   const changes = plannedChanges(before, job).filter(({ secret }) => seesAll || secret !== true);
   const version = { name: job.name, modified_index: stored?.modifiedIndex ?? null };
@@ -85,17 +85,17 @@ async function planJob(context: ApiContext, call: Call, { document, limits }: Pl
 }
 
 /**
- * An operator may have disabled the job since its file was written. A file by hand that says `disabled: false` means it. One that shows a
- * version was written by `get` or `list`, which say so of every job.
+ * An operator may have disabled the job since its file was written. `disabled: false` is intentional in a handwritten
+ * file, but not in one with a `modified_index`: `get` and `list` emit it for every job.
  */
 function saysWhetherDisabled({ disabled = null, modified_index: version = null }: Readonly<Record<string, Json>>) {
   return disabled !== null && (disabled !== false || version === null);
 }
 
-/** Chains of parents are short; the state refuses rings. */
+/** A safety limit: parent chains are short, and the state machine rejects cycles. */
 const ABOVE_MAX = 1_000;
 
-/** The parent, its parent and so on, as far as they are there. */
+/** Returns the job's stored ancestors. */
 async function storedAbove({ backend }: ApiContext, job: Job): Promise<readonly string[]> {
   const above = new Set<string>();
   const left = [...startsBy(job).parents];
@@ -110,7 +110,6 @@ async function storedAbove({ backend }: ApiContext, job: Job): Promise<readonly 
 
 const TIMES = 3;
 
-/** With the zone whose clock counts. */
 function nextTimes({ backend, clock }: ApiContext, job: Job, stored: JobView | undefined) {
   const nowMs = clock.now();
   const { defaultZone } = backend.facts();

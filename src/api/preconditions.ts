@@ -1,16 +1,16 @@
-/** `If-Match` and `If-None-Match`: a change that is made only if the job is still as its client has seen it. */
+/** Optimistic concurrency for job writes, with `If-Match` and `If-None-Match`. */
 import { CodedError, noSuch } from '../base/errors.ts';
 import type { Expecting } from '../scheduler/state/intent.ts';
 import type { Answer, ApiContext, Call } from './call.ts';
 import { writeJob } from './job-json.ts';
 import { invalid, problem } from './problem.ts';
 
-/** The feature level from which on all servers compare versions. */
+/** Since this feature level, the state machine compares versions. */
 const LEVEL = 7;
-/** Proxies that pack an answer mark its tag as weak, or add how they packed it. */
+/** Compressing proxies mark the ETag as weak or append the encoding. */
 const TAG = /^(?:W\/)?"?([0-9]{1,15})(?:-[a-z]+)?"?$/;
 
-/** What the intent is to say of the version. `mayBeNew`: the call makes the job if there is none. */
+/** Returns the expected version to put in the intent. `mayBeNew` means that the request creates a missing job. */
 export async function readExpected(
   context: ApiContext,
   call: Call,
@@ -19,12 +19,12 @@ export async function readExpected(
 ): Promise<Expecting> {
   const expected = readHeaders(call);
   if (expected === undefined) return {};
-  // The state refuses other calls without a job. It knows the answer to a repeat, such as that of a deletion.
+  // The state machine rejects a missing job itself, and can still answer a retry, such as that of a delete.
   if (expected === 'any' && !mayBeNew) return {};
   const { backend } = context;
   const isKnownToAll = (await backend.servers()).level.featureLevel >= LEVEL;
   if (isKnownToAll && expected !== 'any') return { expectedIndex: expected };
-  // While servers are upgraded the version is compared here: only what changes in the same moment is missed.
+  // During a rolling upgrade, compare the version here. Only a concurrent change can be missed.
   await backend.catchUp();
   const index = (await backend.job(name))?.job.modifiedIndex ?? null;
   if (expected === 'any' ? index !== null : index === expected) return {};
@@ -33,7 +33,7 @@ export async function readExpected(
   throw new CodedError('changed', index === null ? noSuch('job', name) : known);
 }
 
-/** Null: no such job; `any`: one, of whatever version; undefined: the client does not care. */
+/** Null means the job must not exist, `any` that it must exist, and undefined that there is no precondition. */
 function readHeaders({ ifMatch, ifNoneMatch }: Call): number | null | 'any' | undefined {
   if (ifMatch === undefined && ifNoneMatch === undefined) return undefined;
   if (ifMatch !== undefined && ifNoneMatch !== undefined)
@@ -49,7 +49,7 @@ function readHeaders({ ifMatch, ifNoneMatch }: Call): number | null | 'any' | un
   throw headerFault('If-Match', text, 'the modified_index of the job, such as "4711"', 'is not allowed');
 }
 
-/** Of calls about one job. A refusal comes with the job as it is now, so that a client can show both versions. */
+/** Adds the current job to a `changed` error, so that the client can show both versions. */
 export async function withStoredJob(context: ApiContext, name: string, change: () => Promise<Answer>): Promise<Answer> {
   try {
     return await change();

@@ -1,4 +1,4 @@
-/** What a schedule means, before a job has it or of one that has: in words, and by its next times. */
+/** Previews a schedule: its description and its next times. */
 import type { FireSource } from '../jobs/catch-up.ts';
 import { writeInstant } from '../jobs/instant.ts';
 import { fullJob, type Job } from '../jobs/job.ts';
@@ -18,7 +18,7 @@ import { invalid } from './problem.ts';
 import { readPreviewQuery } from './query.ts';
 import { unknownJob } from './read-operations.ts';
 
-/** Of the job that the call names, else of the text in the query, which is refused where a put would refuse it. */
+/** Previews a stored job's schedule, or the expression in the query, which is validated as for a put. */
 export async function previewSchedule(context: ApiContext, call: Call): Promise<Answer> {
   const { backend, zones, clock } = context;
   const nowMs = clock.now();
@@ -31,7 +31,7 @@ export async function previewSchedule(context: ApiContext, call: Call): Promise<
     ]);
   }
 
-  // Without another one, a stored job keeps the zone that it is read in.
+  // A stored job keeps its time zone unless the query overrides it.
   const timingContext = { zones, defaultZone: view?.zone ?? backend.facts().defaultZone, nowMs };
   const wanted = { ...(view?.job ?? fullJob({ name: '', schedule: text.trim() })), timezone };
   const job = withStoredSchedule(wanted, timingContext);
@@ -52,7 +52,7 @@ export async function previewSchedule(context: ApiContext, call: Call): Promise<
 
 const EXAMPLE = 'H and ~ are other numbers for each job, by its name: these times are an example';
 
-/** Of a job without faults; one that is disabled is shown as if it were not. */
+/** Requires a valid job. A disabled job is previewed as if it were enabled. */
 export function writePreview(job: Job, source: FireSource, defaultZone: string, count: number, paused?: Pause | null) {
   const { times, leftOut } = previewTimes({ ...source, disabled: false }, Math.min(count, job.maxRuns ?? count));
   const pausedUntilMs = heldUntilMs(paused ? [paused] : []);
@@ -75,7 +75,7 @@ export function writePreview(job: Job, source: FireSource, defaultZone: string, 
   };
 }
 
-/** Whether a time is none that the schedule names by itself. */
+/** Returns a predicate for times that a calendar has moved. */
 function movesOf(job: Job, { context }: FireSource): (atMs: number) => boolean {
   const parsed = parseSchedule(job.schedule, job.name);
   if (calendarsOf(job).length === 0 || parsed.type !== 'schedule') return () => false;

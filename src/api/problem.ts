@@ -1,4 +1,4 @@
-/** Failures as clients see them: one table from code to status, problem+json (RFC 9457) as the body. */
+/** Error responses: maps error codes to HTTP statuses and RFC 9457 problem+json bodies. */
 import { CodedError, type ErrorCode, type Fault } from '../base/errors.ts';
 import type { Log, LogFields } from '../base/telemetry.ts';
 import type { Answer } from './call.ts';
@@ -9,9 +9,9 @@ export const PROBLEM_TYPE = 'application/problem+json; charset=utf-8';
 interface Row {
   readonly status: number;
   readonly title: string;
-  /** For clients; absent: only those who start a node meet it. */
+  /** Reference text for clients. Absent for errors that occur only at node start-up. */
   readonly meaning?: string;
-  /** When a client may try again, s; only where trying again helps. */
+  /** Set only where a retry can help. */
   readonly retryAfterSeconds?: number;
 }
 
@@ -121,12 +121,12 @@ export const PROBLEMS: Readonly<Record<ErrorCode, Row>> = {
   },
 };
 
-/** Of a node that has no cluster yet; by each door. */
+/** The response of every transport while the node has not joined a cluster. */
 export function notReadyYet(reason: string): Answer {
   return problem('no-leader', `this node is not ready yet: ${reason}`);
 }
 
-/** What no caller can act on becomes `internal`, and its text goes to the log, after `what`. */
+/** Unexpected errors become `internal`, and are logged with the message `what`. */
 export function problemOf(error: unknown, log: Log, what: string, fields: LogFields = {}): Answer {
   if (error instanceof RefusalError || (error instanceof CodedError && error.code !== 'internal'))
     return problem(error.code, error.message, { faults: error.faults });
@@ -157,28 +157,27 @@ export function problem(
       code,
       detail: shorten(detail, 1_000),
       ...(errors.length === 0 ? {} : { errors }),
-      // As it is stored.
+      // The currently stored job.
       ...(options.job === undefined ? {} : { job: options.job }),
     },
   };
 }
 
-/** Clients get so many at most; one who has more mends these first. */
+/** Maximum validation errors per response. */
 export const FAULTS_MAX = 20;
 
-/** One sentence for people; the faults carry the rest. */
+/** Builds an `invalid` error. Its message describes the first validation error, and it carries all of them. */
 export function invalid(subject: string, faults: readonly Fault[]): CodedError {
   const [first] = faults;
   if (first === undefined) return new CodedError('invalid', `${subject} is not valid`);
   const more = faults.length === 1 ? '' : ` (and ${faults.length - 1} more)`;
-  // Nothing and an empty text are no values that a message should quote.
   const isEmpty = first.value === null || first.value === undefined || first.value === '';
   const value = isEmpty ? '' : ` ${JSON.stringify(shortenValue(first.value))}`;
   const field = [subject, first.field].filter((part) => part !== '').join(': ');
   return new CodedError('invalid', `${field}${value}: ${first.message}; allowed: ${first.allowed}${more}`, { faults });
 }
 
-/** What is said of operations that this API does not have: those of Dkron's with what serves instead. */
+/** Dkron operations that this API lacks, with their alternatives. */
 const INSTEAD: readonly (readonly [operation: RegExp, instead: string])[] = [
   [/^GET \/v1\/pause$/, 'GET /v1/jobs shows which jobs are paused'],
   [/^POST \/v1\/unpause$/, 'POST /v1/resume ends what POST /v1/pause began'],
@@ -186,7 +185,7 @@ const INSTEAD: readonly (readonly [operation: RegExp, instead: string])[] = [
   [/^[A-Z]+ \/v1\/acl\/policies(?:\/|$)/, 'tokens have roles and limits: carillon token create'],
 ];
 
-/** `path` has no slash at its end. */
+/** The message for an unknown route. `path` has no trailing slash. */
 export function notHere(method: string, path: string): string {
   const operation = `${method} ${path}`;
   const shown = `${method} ${path === '' ? '/' : path.slice(0, 200)}`;

@@ -1,4 +1,4 @@
-/** One job that is put, and what a put would say. */
+/** Handlers that save or validate a single job. */
 import { sha256Hex } from '../base/hash.ts';
 import { unknownLimit } from '../jobs/shared-limit.ts';
 import { startsBy } from '../jobs/starts-by.ts';
@@ -17,7 +17,7 @@ export async function putJob(context: ApiContext, call: Call): Promise<Answer> {
 async function putWish(context: ApiContext, call: Call, read: Wish): Promise<Answer> {
   const expected = await readExpected(context, call, read.full.name, { mayBeNew: true });
   const wish = { ...read, ...expected };
-  // A repeat must ask for the same.
+  // A retry must have the same options, so they are part of the body hash.
   const asked = [
     ...(wish.runOnCreate ? ['run on create'] : []),
     ...Object.values(expected).map((index) => `of ${index}`),
@@ -31,7 +31,7 @@ async function putWish(context: ApiContext, call: Call, read: Wish): Promise<Ans
     ...(isNew ? {} : { 'Carillon-Replaced': 'true' }),
     ...warningHeader(warnings),
   };
-  // Also where people see them who show no headers.
+  // Repeat the warnings in the body, for clients that do not show headers.
   const stored = { ...writeJob(job, context.clock.now()), ...(warnings.length === 0 ? {} : { warnings }) };
   return { ...jobAnswer(job, stored, headers), status: 201 };
 }
@@ -46,7 +46,7 @@ export async function putAlone(context: ApiContext, call: Call, wish: Wish, body
 
 const CHECKED_TIMES = 5;
 
-/** `check`: what would come of a put of the job, without putting it. Refused as the put is, with the same faults. */
+/** The `check` operation: a dry run of a put, which fails with the same validation errors. */
 export async function checkDocument(context: ApiContext, call: Call): Promise<Answer> {
   const { backend, clock } = context;
   const wish = await readWish(context, call);

@@ -1,7 +1,7 @@
 /**
- * A list of jobs is one entry of the log, and each of its jobs has an answer of its own. What an entry cannot do is put job by
- * job: jobs that changed at the same time, lists that are too large with all that the leader adds, and any list while a server
- * runs a build that does not know them.
+ * Handlers that save a list of jobs, with a separate outcome for each. Jobs are batched into Raft log entries. They are
+ * saved one by one if they changed concurrently, if the batch is too large, or if an older server does not support
+ * batches.
  */
 import { CodedError, type ErrorCode } from '../base/errors.ts';
 import { sha256Hex } from '../base/hash.ts';
@@ -19,20 +19,20 @@ import { refusalOfPut, type Wish, warningsOf, wishOf } from './wanted-job.ts';
 import { done, requestIdOf, submit } from './write-operations.ts';
 import { withWrittenTexts } from './written-options.ts';
 
-/** As an entry of the log. */
+/** The size limit of a log entry. */
 const LIST_BYTES_MAX = 512 * 1024;
-/** The feature levels from which on all servers know lists, and compare the versions of their jobs. */
+/** The feature levels that added job batches, and version checks within them. */
 const LIST_LEVEL = 3;
 const VERSIONS_LEVEL = 8;
-/** Of jobs that are put one by one: alone each waits for the disks of most servers. */
+/** Concurrency for individual puts, each of which waits for a quorum to write to disk. */
 const AT_A_TIME = 32;
 
-/** What is wrong with one job keeps none of the others out. */
+/** An invalid job does not block the others. */
 export function putList(context: ApiContext, call: Call): Promise<Answer> {
   return storeList(context, call, LIST_LEVEL, () => ({}));
 }
 
-/** `apply`: a job that is not as its document says by `modified_index` has been changed by somebody else, and is refused. */
+/** Like `putList`, but rejects a job whose `modified_index` differs from the stored version. */
 export function applyList(context: ApiContext, call: Call): Promise<Answer> {
   return storeList(context, call, VERSIONS_LEVEL, versionIn);
 }
@@ -55,7 +55,7 @@ async function storeList(
   }
   const requestId = requestIdOf(context, call);
   const isKnownToAll = context.backend.facts().level >= level;
-  // One after another, since a job comes after its parents.
+  // Submit batches in order, since parents precede their children.
   for (let from = 0; from < documents.length; from += TOGETHER_MAX) {
     const part = new Map([...wishes].filter(([place]) => place >= from && place < from + TOGETHER_MAX));
     const list = { ...call, requestId: from === 0 ? requestId : sha256Hex(`${requestId} from ${from}`) };
@@ -74,7 +74,7 @@ function versionIn(document: Json): Expecting {
   throw invalid(`job ${shorten(String(name), 60)}`, [fault]);
 }
 
-/** The documents of a call about many jobs, each still to be checked. */
+/** Returns the list's documents, not yet validated. */
 export function readList({ body, ifMatch, ifNoneMatch }: Call): readonly Json[] {
   if (ifMatch !== undefined || ifNoneMatch !== undefined)
     throw new CodedError('invalid', 'If-Match and If-None-Match are for one job: put the jobs of the list one by one');
@@ -92,7 +92,7 @@ function tooMuch(size: string, most: number): CodedError {
   return new CodedError('too-large', `the list has ${size}: at most ${most} are taken at once, so send it in parts`);
 }
 
-/** By one entry. Gives what is left to be put job by job. */
+/** Saves the jobs in one log entry. Returns those that must be saved individually. */
 async function putTogether(
   context: ApiContext,
   call: Call,
@@ -103,11 +103,11 @@ async function putTogether(
   const jobs = [...wishes.values()].map(wantedOf);
   let results: readonly JobResult[];
   try {
-    // The hash is that of the jobs as they were understood, since the answers to a repeat are in their order.
+    // Hash the parsed jobs, since a retry gets its results in their order.
     const body = JSON.stringify(jobs);
     results = done(await submit(context, call, { type: 'put-jobs', jobs }, { body }), 'jobs').jobs;
   } catch (error) {
-    // All together are too much; some of them may not be.
+    // The batch is too large, but individual jobs may fit.
     if (hasCode(error, ['too-large', 'storage-low'])) return wishes;
     throw error;
   }
@@ -125,7 +125,7 @@ function wantedOf({ job, runOnCreate, expectedIndex }: Wish): WantedJob {
   return { job, runOnCreate, ...(expectedIndex === undefined ? {} : { expectedIndex }) };
 }
 
-/** Throws what is about none of them: the others would fare no better, and a repeat finds those that were put. */
+/** Throws on an error that is not specific to one job: the rest would fail too, and a retry is idempotent. */
 async function putEach(
   context: ApiContext,
   call: Call,
@@ -145,12 +145,12 @@ async function putEach(
       answers[place] = writeRefusal(wish.job, error);
     }
   };
-  /** The newest put of each name. */
+  /** The latest put for each job name. */
   const newest = new Map<string | undefined, Promise<void>>();
   const next = wishes.entries();
   const lane = async (): Promise<void> => {
     for (const [place, wish] of next) {
-      // A job comes after its parents, and after another one of its own name.
+      // Wait for the job's parents, and for an earlier put of the same name.
       const before = Promise.all([...startsBy(wish.job).parents, wish.job.name].map((name) => newest.get(name)));
       const putting = before.then(() => put(place, wish));
       newest.set(wish.job.name, putting);
@@ -160,7 +160,7 @@ async function putEach(
   await Promise.all(Array.from({ length: AT_A_TIME }, lane));
 }
 
-/** A repeat must ask for the same; what expects no version is as it always was. */
+/** The input of the body hash. Without an expected version it must stay as older builds computed it. */
 function bodyOf({ job, runOnCreate, expectedIndex }: Wish): string {
   return JSON.stringify(expectedIndex === undefined ? [job, runOnCreate] : [job, runOnCreate, expectedIndex]);
 }
@@ -189,7 +189,7 @@ function writePut(
   return { name: job.job.name, outcome: change, ...(warnings.length === 0 ? {} : { warnings }), job: stored };
 }
 
-/** With the problem that a put of this job alone would be answered with. */
+/** A rejected item, with the problem that a single put would return. */
 export function writeRefusal(document: unknown, error: unknown): JsonOut {
   if (!(error instanceof CodedError)) throw error;
   const { code, message, faults } = error;

@@ -1,4 +1,4 @@
-/** The kinds of fields that a query may have: each as text, since addresses know nothing else. */
+/** Parsers for query fields. Each takes a string, as found in a URL. */
 import type { Schema } from '../base/shape.ts';
 import { parseDuration } from '../jobs/duration.ts';
 import { MISSED_KINDS, type MissedKind } from '../jobs/fire.ts';
@@ -14,16 +14,16 @@ import { RUN_LISTS, type RunPlace } from './backend/run-place.ts';
 import { RUN_STATES } from './rows/run-answers.ts';
 
 export interface QueryKind<Value> {
-  /** For people whose value is none of these. */
+  /** Describes the valid values in error messages. */
   readonly allowed: string;
-  /** Undefined: it is not allowed. */
+  /** Returns undefined if the value is invalid. */
   readonly read: (text: string) => Value | undefined;
-  /** Default: any text. */
+  /** Defaults to any string. */
   readonly schema?: Schema;
 }
 
 export const plain: QueryKind<string> = { allowed: 'text', read: (text) => text };
-/** Words of which none is refused. */
+/** Any string, lowercased. */
 export const anyWord: QueryKind<string> = { ...plain, read: (text) => text.toLowerCase() };
 
 export const wholeNumber: QueryKind<number> = {
@@ -32,7 +32,7 @@ export const wholeNumber: QueryKind<number> = {
   schema: { type: 'integer', minimum: 0 },
 };
 
-/** Without an offset the time is on the clock that people look at. */
+/** A time without an offset is read in the zone of the given clock. */
 export const instant: QueryKind<(clock: WallClock) => number> = {
   allowed: 'a time such as 2026-12-23 06:00 or 2026-12-23T06:00:00Z, or ms since 1970',
   read(text) {
@@ -41,7 +41,7 @@ export const instant: QueryKind<(clock: WallClock) => number> = {
   },
 };
 
-/** A time that is over as people say it, for who knows which clock they look at. */
+/** An instant, or a relative past time such as `90m`, `03:00` or `yesterday`. */
 export const past: QueryKind<(clock: WallClock) => number> = {
   allowed:
     'a time such as 2026-12-23 06:00 or 2026-12-23T06:00:00Z, ms since 1970, how long ago, such as 90m, the last time that the clock ' +
@@ -82,7 +82,7 @@ export function oneOf<Word extends string>(...words: readonly Word[]): QueryKind
   };
 }
 
-/** In any letter case. */
+/** Case-insensitive. */
 function wordIn<Word extends string>(words: readonly Word[], text: string): Word | undefined {
   return words.find((word) => word === text.trim().toLowerCase());
 }
@@ -99,7 +99,7 @@ export function readWait(text: string, maxMs: number): number | undefined {
   return ms !== undefined && ms > 0 && ms <= maxMs ? ms : undefined;
 }
 
-/** Many proxies give up on a server that is silent for a minute. */
+/** Many proxies time out after a minute of silence. */
 const LOOK_WAIT_MAX_MS = 50_000;
 
 export const shortWait: QueryKind<number> = {
@@ -107,7 +107,7 @@ export const shortWait: QueryKind<number> = {
   read: (text) => readWait(text, LOOK_WAIT_MAX_MS),
 };
 
-/** Mere presence counts, as in Dkron: see `isPresent`. */
+/** A flag that is set by being present, as in Dkron. See `isPresent`. */
 export const presence: QueryKind<string> = plain;
 
 export const fireCursor: QueryKind<string> = {
@@ -142,7 +142,7 @@ export const runCursor: QueryKind<RunPlace> = {
     const [list, at = '', run = '', ...others] = text.split('.');
     const known = RUN_LISTS.find((name) => name === list);
     if (known === undefined || !/^[0-9]{15}$/.test(at) || others.length > 0) return undefined;
-    // Among delayed runs lie keys and batches, and a page can end with one of them.
+    // Key and batch rows are stored among delayed runs, and a page can end on one.
     const isPlace = known === 'delayed' ? /^[0-9a-z-]{2,80}$/.test(run) : parseRunId(run) !== undefined;
     return isPlace ? { list: known, at, run } : undefined;
   },
@@ -161,11 +161,11 @@ export function writeAuditPlace({ change, run, refusal }: AuditPlace): string {
   return [change, run, refusal].join('.');
 }
 
-/** The id of the last event of a run. */
+/** The ID of a run's final event. */
 export const LOGS_END = 'end';
 export type LogPlaces = ReadonlyMap<string, number | 'end'>;
 
-/** By target and attempt, as in `0-1:512,1-1:end`: what was read already. */
+/** Offsets already read, by target and attempt: `0-1:512,1-1:end`. */
 export const logPlaces: QueryKind<LogPlaces | typeof LOGS_END> = {
   allowed: 'the id of an event, such as 0-1:512',
   read(text) {
@@ -197,7 +197,7 @@ export const runKey: QueryKind<string> = {
   read: (text) => (Buffer.byteLength(text) <= RUN_KEY_BYTES_MAX ? text : undefined),
 };
 
-/** Null: none. */
+/** Null means no rate limit. */
 export const rate: QueryKind<Rate | null> = {
   allowed: `${RATE}, or none`,
   read: (text) => (text.trim().toLowerCase() === 'none' ? null : parseRate(text)),

@@ -1,4 +1,4 @@
-/** The query of a call: text in an address, fields of a JSON object over NATS. */
+/** Parses request queries: the URL query string over HTTP, or the fields of a JSON object over NATS. */
 import type { CodedError, Fault } from '../base/errors.ts';
 import { kindOf } from '../jobs/field-kinds.ts';
 import type { WallClock } from '../jobs/instant.ts';
@@ -13,17 +13,17 @@ import { LOGS_END, type LogPlaces, type QueryKind } from './query-kinds.ts';
 import { FIRES_MAX } from './rows/jobs.ts';
 import type { MapParam, PAGE } from './rows/row.ts';
 
-/** By the names of HTTP; a name that was given twice counts once, as in Dkron. */
+/** Keyed by HTTP parameter name. As in Dkron, only the first value of a repeated parameter is used. */
 export type Query = Readonly<Record<string, unknown>>;
 
 const HOUR_MS = 3_600_000;
 const WAIT_DEFAULT_MS = HOUR_MS;
 const DAY_MS = 24 * HOUR_MS;
 
-/** What no job has is no fault: Dkron answers with an empty list too, and says nothing. */
+/** Any other status is not an error: as in Dkron, it yields an empty list. */
 const STATUSES = ['success', 'failed', 'partially_failed', 'untriggered', 'missed'];
 
-/** With warnings for filters that no job can pass. */
+/** Also returns warnings for filters that cannot match any job. */
 export function readJobsQuery(
   query: Query,
   nowMs: number,
@@ -50,7 +50,7 @@ export function readJobsQuery(
   return { filter, warnings };
 }
 
-/** `outputBytesMax`: bytes of output that are wanted of each at most, from its end. */
+/** `outputBytesMax` limits each output to its last bytes. */
 export function readExecutionsQuery(query: Query): ExecutionOrder & { readonly outputBytesMax: number | null } {
   const {
     _sort: sort = 'id',
@@ -60,7 +60,7 @@ export function readExecutionsQuery(query: Query): ExecutionOrder & { readonly o
   return { sort, ...pageOf(page, 'DESC'), outputBytesMax };
 }
 
-/** Whether a read must see every write that was acknowledged before it, on whatever server. */
+/** Whether the read must see every write that any server has acknowledged. */
 export function isConsistent(query: Query): boolean {
   return query['consistent'] !== undefined && readFields(QUERY_EVERYWHERE, query).consistent === 'true';
 }
@@ -71,7 +71,7 @@ const SERVER = {
   ...OPERATIONS.transfer.query,
 };
 
-/** For requests about one server; its name stands in the address, or beside the other fields. */
+/** Parses a request about one server. */
 export function readServerQuery(
   { name, query }: { readonly name: string; readonly query: Query },
   { needsName = true } = {},
@@ -104,7 +104,7 @@ export function readRunQuery(query: Query) {
   return { wait, timeoutMs, again };
 }
 
-/** How much there is of a shared limit, at once and in a time. */
+/** Parses the capacity and rate of a shared limit. */
 export function readLimitChange(query: Query): Omit<LimitChange, 'name'> {
   const { query: kinds } = OPERATIONS['limit-set'];
   const change = readFields(kinds, query);
@@ -114,11 +114,11 @@ export function readLimitChange(query: Query): Omit<LimitChange, 'name'> {
 
 export interface LogsQuery {
   readonly isFollowing: boolean;
-  /** By target and attempt, as in `0-1:512,1-1:end`: what was read already. */
+  /** Offsets already read, by target and attempt. */
   readonly from: LogPlaces;
-  /** All was read, the end of the run too. */
+  /** The client has already read the final event. */
   readonly isOver: boolean;
-  /** Name or id; null: of all nodes. */
+  /** Node name or ID; null for all nodes. */
   readonly node: string | null;
 }
 
@@ -130,7 +130,7 @@ export function readLogsQuery(query: Query): LogsQuery {
   return { isFollowing: follow === 'true', from: isOver ? NO_PLACES : from, isOver, node };
 }
 
-/** `job` null: all of them. */
+/** `job` is null for all jobs. */
 export function readEventsQuery(query: Query): { readonly job: string | null } {
   const { job = null } = readFields(OPERATIONS.events.query, query);
   return { job };
@@ -148,7 +148,7 @@ export function readFields<Kinds extends Readonly<Record<string, QueryKind<unkno
     if ('isMap' in kind) continue;
     const { allowed, read } = kind;
     const given = asText(query[field]);
-    // An empty value asks for nothing, as an empty field of a form.
+    // An empty value counts as absent, like an empty form field.
     if (given === undefined || given === null || given === '') continue;
     const value = typeof given === 'string' ? read(given) : undefined;
     const message = typeof given === 'string' ? 'is not allowed' : `is ${kindOf(given)}`;
@@ -164,7 +164,7 @@ function asText(value: unknown): unknown {
   return typeof value === 'number' || typeof value === 'boolean' ? String(value) : value;
 }
 
-/** In upper or lower case; what is neither `ASC` nor `DESC` asks for nothing. */
+/** `_order` is case-insensitive; values other than `ASC` and `DESC` are ignored. */
 function pageOf({ _order = '', _start: start = 0, _end }: Fields<typeof PAGE>, fallback: 'ASC' | 'DESC') {
   const wanted = _order.toUpperCase();
   const isDescending = (wanted === 'ASC' || wanted === 'DESC' ? wanted : fallback) === 'DESC';
@@ -177,7 +177,7 @@ function emptyFilter(field: string, value: string | null, allowed: readonly stri
   return [`no job has ${field} ${JSON.stringify(shorten(unknown, 60))}; allowed: ${allowed.join(', ')}`];
 }
 
-/** `metadata[key]=value` in an address, `metadata: {key: value}` over NATS. */
+/** Reads `metadata[key]=value` from a URL, or `metadata: {key: value}` over NATS. */
 export function readMetadata(query: Query): Record<string, string> {
   const { metadata: map = null } = query;
   if (map !== null && (typeof map !== 'object' || Array.isArray(map)))
@@ -186,7 +186,7 @@ export function readMetadata(query: Query): Record<string, string> {
     const key = /^metadata\[(.+)\]$/s.exec(name)?.[1];
     return key === undefined ? [] : [[key, query[name]] as const];
   });
-  // Without a prototype, for the keys are the client's.
+  // No prototype, because the keys come from the client.
   const metadata: Record<string, string> = Object.create(null) as Record<string, string>;
   for (const [key, given] of [...Object.entries(map ?? {}), ...inAddress]) {
     const value = asText(given);

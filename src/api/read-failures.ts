@@ -1,4 +1,4 @@
-/** What went wrong since some time, by job: runs that failed, with the reason in words, and nominal times that did not run. */
+/** Handlers that report recent failed runs and missed scheduled times, grouped by job. */
 import { counted } from '../base/counted.ts';
 import { type WallClock, writeInstant } from '../jobs/instant.ts';
 import { missWords } from '../jobs/lack-words.ts';
@@ -80,15 +80,15 @@ async function reasonOf({ backend }: ApiContext, words: RunWords, item: JobFailu
     if (run === null) return 'an attempt failed, and its run is no longer kept';
     return words.why({ run: runView(run), telling: execution ?? undefined });
   }
-  // The run of a time that was missed says which nodes there were.
+  // The run of a missed time records which nodes were available.
   const missed = run ?? (missReason === 'no-target' ? (await backend.nominalTime(name, lastMs))?.run?.run : undefined);
   return missWords(missReason, await words.lacking({ ...missed, job: name, state: 'missed', reason: missReason }));
 }
 
 const STRETCHES = 100;
-/** More jobs stand on further pages. */
+/** Maximum jobs per page. */
 const JOBS_MAX = 1_000;
-/** So many together wait for the state on disk, and then are read before others get their turn. */
+/** Jobs read per batch before yielding to other requests. */
 const JOBS_PER_TURN = 10;
 
 export async function readMissedTimes(context: ApiContext, call: Call): Promise<Answer> {

@@ -1,4 +1,4 @@
-/** The operations that only look. */
+/** Handlers that read jobs, runs, executions, members and health. */
 import { counted } from '../base/counted.ts';
 import { CodedError } from '../base/errors.ts';
 import { tellingAttempt } from '../jobs/outcome-words.ts';
@@ -61,7 +61,7 @@ async function listJobs(context: ApiContext, call: Call): Promise<Answer> {
   return withWarnings({ status: 200, headers, body, isPlain: page.items.every(isPlainJob) }, warnings);
 }
 
-/** Waits for its end first, where that is asked for. */
+/** With `wait`, first waits for the run to finish. */
 async function getRun(context: ApiContext, call: Call): Promise<Answer> {
   const { backend } = context;
   const waitMs = readRunWait(call.query);
@@ -88,7 +88,7 @@ async function getRun(context: ApiContext, call: Call): Promise<Answer> {
   };
 }
 
-/** So many calls wait for runs at most, over all doors. */
+/** Runs `wait`, enforcing the limit on waiting requests across all transports. */
 export async function whileWaiting<Value>(context: ApiContext, wait: () => Promise<Value>): Promise<Value> {
   const { waiting, unlessRevoked } = context;
   if (waiting.count >= waiting.countMax) {
@@ -96,7 +96,7 @@ export async function whileWaiting<Value>(context: ApiContext, wait: () => Promi
     throw new CodedError('overloaded', `${waiting.countMax} calls wait for runs already: ${advice}`);
   }
   waiting.count += 1;
-  // A wait that a revocation has abandoned counts until it ends.
+  // A wait abandoned by a token revocation still counts until it ends.
   const waited = wait().finally(() => {
     waiting.count -= 1;
   });
@@ -200,7 +200,7 @@ async function getHealth(context: ApiContext, _call: Call): Promise<Answer> {
   return { status: isHealthy ? 200 : 503, headers: {}, body };
 }
 
-/** As run-and-wait hands it out. */
+/** The run as returned to a caller that waited for it. */
 export async function writeFinishedRun(context: ApiContext, ended: FinishedRun): Promise<JsonOut> {
   const executions = await writeExecutions(context, ended.executions, null, ARRIVAL_MS);
   return { id: ended.run.id, state: ended.run.state, reason: ended.run.reason, executions };
@@ -232,7 +232,7 @@ function pageHeaders(page: { readonly total: number; readonly index: number }): 
   return { 'X-Total-Count': String(page.total), ...indexHeader(page.index) };
 }
 
-/** Jobs that were stored with a zone which would be refused today, each zone with the first job that has it. */
+/** Warns about stored time zones that are no longer accepted, naming the first job that uses each. */
 export function zoneWarning({ zones }: ApiContext, jobs: readonly JobView[]): Record<string, string> {
   const named = new Map(jobs.toReversed().map(({ zone, job }) => [zone, job.name]));
   const warnings = [...named].flatMap(([zone, name]) => {

@@ -1,4 +1,4 @@
-/** The outputs of executions as answers show them: from their rows, from the output store here, or on other servers. */
+/** Loads execution output for responses, from the execution's row, the local output store or other servers. */
 
 import { readableText } from '../base/readable-text.ts';
 import { continuationBytes } from '../base/text.ts';
@@ -11,13 +11,13 @@ import type { ApiContext } from './call.ts';
 import { withEndingLine } from './output-text.ts';
 import { isOpen, type OutputText } from './views-json.ts';
 
-/** Dkron's limit on one output, four times over. */
+/** Four times Dkron's limit per output. */
 const OUTPUT_BYTES_MAX = 1024 * 1024;
-/** Of outputs in one answer. */
+/** Total output per response. */
 const ANSWER_BYTES_MAX = 8 * 1024 * 1024;
-/** For all that one answer asks of other servers. */
+/** Time budget per response for querying other servers. */
 const SEARCH_MS = 1_000;
-/** An output may come later than the result that it belongs to: where much is going on, rather wait than show it cut. */
+/** Under load, output can arrive after its result. Wait this long rather than return it truncated. */
 export const ARRIVAL_MS = SEARCH_MS;
 
 interface WithOutput {
@@ -25,7 +25,7 @@ interface WithOutput {
   readonly output: OutputText;
 }
 
-/** `bytesMax` of each at most, from its end. `waitMs`: what is missing may be about to arrive. */
+/** Returns at most the last `bytesMax` bytes of each output, waiting up to `waitMs` for output still in transit. */
 export async function readOutputs(
   context: ApiContext,
   views: readonly ExecutionView[],
@@ -48,7 +48,7 @@ export async function readOutputs(
   return read;
 }
 
-/** Who wants so many bytes at most means the line about the end as well. */
+/** Appends the failure reason, which counts towards `bytesMax`. */
 function withEnding({ state, reason }: ExecutionView, output: OutputText, bytesMax: number | null): OutputText {
   const ended = { outcome: isOpen(state) ? null : state, reason };
   const text = withEndingLine(output.text, ended);
@@ -56,7 +56,7 @@ function withEnding({ state, reason }: ExecutionView, output: OutputText, bytesM
   return endOf(Buffer.from(text, 'utf8'), bytesMax, output.isTruncated);
 }
 
-/** Of executions that are open: nothing of their output is stored yet. */
+/** For active executions, whose output is not stored yet. */
 export async function readOpenOutputs(
   context: ApiContext,
   views: readonly ExecutionView[],
@@ -65,7 +65,7 @@ export async function readOpenOutputs(
   return views.map((view) => ({ view, output: { ...tailOf(view), ...said.get(view.id) } }));
 }
 
-/** What the row holds, without a look into the store. */
+/** The output tail in the row, without reading the output store. */
 export function tailOf(view: ExecutionView): OutputText {
   return endOf(Buffer.from(view.outputTail, 'utf8'), OUTPUT_BYTES_MAX, isMoreThanTail(view));
 }
@@ -77,7 +77,7 @@ async function readOutput(
   searchNow: () => OutputSearch,
 ): Promise<OutputText> {
   const tail = Buffer.from(view.outputTail, 'utf8');
-  // Of bytes, a row holds no more than that, however long they are as text.
+  // A row holds at most this many raw bytes, although the decoded text may be longer.
   const tailBytes = Math.min(tail.byteLength, FINISH_TAIL_BYTES);
   const isInStore = view.storedBytes > 0 && bytesMax > 0;
   if (isInStore && (bytesMax > tailBytes || view.outputTail.includes('\ufffd'))) {
@@ -87,7 +87,7 @@ async function readOutput(
   return endOf(tail, bytesMax, isMoreThanTail(view));
 }
 
-/** The text of a tail can be longer than its bytes were: what is not UTF-8 grows. */
+/** Decoding can lengthen a tail, because invalid UTF-8 bytes expand. */
 function isMoreThanTail({ outputBytes, outputTail }: ExecutionView): boolean {
   return outputBytes > FINISH_TAIL_BYTES || outputBytes > Buffer.byteLength(outputTail, 'utf8');
 }
@@ -98,7 +98,7 @@ function endOf(bytes: Uint8Array, bytesMax: number, isCutAlready: boolean): Outp
   return { text: readableText(isTruncated ? kept.subarray(continuationBytes(kept)) : kept), isTruncated };
 }
 
-/** What is left, at each call, of the time for an answer. */
+/** Returns a function that gives the response's remaining time budget. */
 function searchFrom(clock: Clock, waitMs: number): () => OutputSearch {
   const fromMs = clock.monotonic();
   return () => {
@@ -107,18 +107,16 @@ function searchFrom(clock: Clock, waitMs: number): () => OutputSearch {
   };
 }
 
-/** Of one item in a list. */
 interface OutputSize {
-  /** What its row holds. */
+  /** Bytes in the row. */
   readonly tailBytes: number;
-  /** What is wanted of it, if there is room. */
+  /** Bytes to return if there is room. */
   readonly wantedBytes: number;
 }
 
 /**
- * How many bytes of output each item of a list may show, so that all together stay within `totalBytesMax`: first each
- * has room for its tail (where there are very many, for an equal part of the whole), then those that come first get
- * all they want, as long as it fits. What would not fit whole shows its tail.
+ * Divides `totalBytesMax` among the outputs of a list. Each first gets its tail, capped at an equal share. Then, in
+ * order, each gets its full size if that still fits.
  */
 export function shareOutput(sizes: readonly OutputSize[], totalBytesMax: number): readonly number[] {
   const part = Math.floor(totalBytesMax / Math.max(1, sizes.length));

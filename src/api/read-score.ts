@@ -1,7 +1,4 @@
-/**
- * The score of some jobs: a line for each, with what became of its last nominal times and when the next ones are. One call
- * gives what a page or a report shows of many jobs at once.
- */
+/** The timeline (`/v1/score`): the recent outcomes and upcoming times of many jobs in one request. */
 import { lastRunMs, nextDue } from '../jobs/catch-up.ts';
 import { type WallClock, writeInstant } from '../jobs/instant.ts';
 import { type Lacking, missWords } from '../jobs/lack-words.ts';
@@ -19,7 +16,7 @@ import { writeFire, writeRun } from './views-json.ts';
 
 type Range = ReturnType<typeof readScoreQuery>;
 
-/** So many together wait for the state on disk, and then are read before others get their turn. */
+/** Jobs read per batch before yielding to other requests. */
 const JOBS_PER_TURN = 10;
 
 export async function readScore(context: ApiContext, call: Call): Promise<Answer> {
@@ -46,7 +43,7 @@ export async function readScore(context: ApiContext, call: Call): Promise<Answer
   return withWarnings({ status: 200, headers, body }, warnings);
 }
 
-/** For a chart of how much starts when. */
+/** Counts starts per time step, for a chart. */
 export async function readStarts(context: ApiContext, call: Call): Promise<Answer> {
   const { backend } = context;
   const clock = clockIn(context);
@@ -57,7 +54,7 @@ export async function readStarts(context: ApiContext, call: Call): Promise<Answe
   return { status: 200, headers: { 'X-Carillon-Index': String(index) }, body };
 }
 
-/** In the order in which they are asked for; without those that are no more. */
+/** Keeps the requested order and skips deleted jobs. */
 async function namedJobs(backend: Backend, names: readonly string[]): ReturnType<Backend['jobs']> {
   const found = (await Promise.all(names.map((name) => backend.job(name)))).filter((one) => one !== undefined);
   return { items: found.map(({ job }) => job), total: found.length, index: found[0]?.index ?? 0 };
@@ -76,7 +73,7 @@ async function lineOf(context: ApiContext, view: JobView, range: Range, nowMs: n
   };
 }
 
-/** A fire, and how its run ended: `ran` alone does not say whether it succeeded. */
+/** Adds the run's final state, since the outcome `ran` does not say whether it succeeded. */
 function writePast(view: FireView, job: Omit<Lacking, 'lack'>): JsonOut {
   const { state = null, finishedMs = null } = view.ended ?? {};
   if (view.run === null)
@@ -103,7 +100,7 @@ function nextTimes(context: ApiContext, view: JobView, range: Range, nowMs: numb
 
 const HOUR_MS = 3_600_000;
 
-/** Half an hour back and ahead, unless it is asked for otherwise. */
+/** Defaults to 30 minutes before and after now. */
 function readScoreQuery(query: Query, clock: WallClock) {
   const { from, to, ...rest } = readFields(OPERATIONS.score.query, query);
   const fromMs = from?.(clock) ?? clock.nowMs - HOUR_MS / 2;
@@ -114,7 +111,7 @@ function readScoreQuery(query: Query, clock: WallClock) {
   return { fromMs, toMs, limit, stepMs, names };
 }
 
-/** An hour back and ahead by the minute, unless it is asked for otherwise. */
+/** Defaults to one hour before and after now, in one-minute steps. */
 function readStartsQuery(query: Query, clock: WallClock): StartsRange {
   const { from, to, step: stepMs = 60_000 } = readFields(OPERATIONS.starts.query, query);
   const fromMs = from?.(clock) ?? clock.nowMs - HOUR_MS;
@@ -126,7 +123,7 @@ function readStartsQuery(query: Query, clock: WallClock): StartsRange {
   return { fromMs: startMs, stepMs, steps };
 }
 
-/** More jobs stand on further pages. */
+/** Maximum jobs per page. */
 const SCORE_JOBS_MAX = 100;
 
 const STEPS_MAX = 1_500;

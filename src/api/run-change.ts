@@ -1,4 +1,4 @@
-/** What one run by hand is given in place of what its job says: a command, variables, a payload, tags. */
+/** Parses and validates per-run overrides of a job: command, environment, payload, inputs, tags and node. */
 import { CodedError, type Fault } from '../base/errors.ts';
 import { compactJson, membersOf } from '../base/json-parts.ts';
 import { decodeText } from '../base/text.ts';
@@ -27,33 +27,30 @@ import { FAULTS_MAX, invalid } from './problem.ts';
 
 type Wanted = Readonly<Record<string, Json>>;
 
-/** Clients of Dkron may send anything with a run, where it means nothing. */
+/** Dkron clients may send an arbitrary body with a run request. It is ignored. */
 export function hasForeignBody({ body }: Pick<Call, 'body'>): boolean {
   return body.byteLength > 0 && !isJsonObject(body);
 }
 
-/**
- * From the body, where it stands beside the name over NATS. Never from an address, which proxies write into their logs. Null:
- * the run is as its job says.
- */
+/** Reads overrides from the body only, never from the URL, which proxies log. Returns null if there are none. */
 export function readWantedChange({ body }: Pick<Call, 'body'>): Wanted | null {
   const sent = body.byteLength === 0 ? {} : parseJson(body);
   if (sent === null || typeof sent !== 'object' || Array.isArray(sent))
     throw new CodedError('invalid', 'the body is not a JSON object: leave it out, or send {"env": {…}} and the like');
   const all = sent as Wanted;
-  // Null is an input like any other.
+  // Null is a valid payload.
   const given = Object.keys(OPERATIONS.run.fields).filter(
     (field) => all[field] !== undefined && (all[field] !== null || field === 'payload'),
   );
   return given.length === 0 ? null : Object.fromEntries(given.map((field) => [field, all[field] as Json]));
 }
 
-/** The JSON of the payload, which JavaScript may round. */
+/** The payload's original JSON text, since parsing may round numbers. */
 export function payloadText({ body }: Pick<Call, 'body'>): string | undefined {
   return body.byteLength === 0 ? undefined : membersOf(decodeText(body, 'the body')).get('payload');
 }
 
-/** The time that a backfill makes up for. */
+/** Parses the scheduled time of a backfill. */
 export function readPast(value: Json, { nowMs, zone }: WallClock): number {
   const atMs = typeof value === 'string' ? readInstantIn(value, zone) : undefined;
   if (typeof atMs === 'number' && atMs <= nowMs) return atMs;
@@ -62,7 +59,7 @@ export function readPast(value: Json, { nowMs, zone }: WallClock): number {
   throw invalid('the run', [fault]);
 }
 
-/** Throws `invalid` with all faults. `written`: the payload as `payloadText` gives it. */
+/** Throws `invalid` with all validation errors. `written` is the result of `payloadText`. */
 export function changeOf(job: Job, wanted: Wanted, written = JSON.stringify(wanted['payload'])): RunChange {
   mustBeSmall(job, wanted);
   const { command, env, payload, tags, node, inputs = {} } = wanted;
@@ -99,7 +96,7 @@ export function changeOf(job: Job, wanted: Wanted, written = JSON.stringify(want
   };
 }
 
-/** Variables of a command, fields of the input of a function. */
+/** Passes inputs as environment variables, or as input fields if the executor takes JSON. */
 function withInputs({ executor, executorConfig }: Job, config: ExecutorConfig, inputs: InputValues): SuppliedChange {
   if (Object.keys(inputs).length === 0)
     return Object.keys(config).length === 0 ? {} : { executor, executorConfig: config };
@@ -131,7 +128,7 @@ function mustBeSmall({ name }: Job, wanted: Wanted): void {
 
 type Fail = (field: string, value: Json, allowed: string, message: string) => void;
 
-/** Of two values for one name the executor takes the last. */
+/** If a variable is set twice, the executor uses the last value. */
 function variablesOf(env: Json, fail: Fail): ExecutorConfig {
   if (env === null || typeof env !== 'object' || Array.isArray(env)) {
     fail('env', env, 'an object whose values are strings', 'is no object');
@@ -145,21 +142,21 @@ function variablesOf(env: Json, fail: Fail): ExecutorConfig {
   return pairs.length === 0 ? {} : { env: writeVariables(env as Variables) };
 }
 
-/** Throws if a server or a node of an earlier build could not read what a run is given. */
+/** Throws if an older server or node could not read the overrides. */
 export async function mustBeReadByAll(context: ApiContext, { executorConfig, node }: RunChange): Promise<void> {
   if (node !== undefined) await mustBeKnownToAll(context, 'runs on a certain node', 9);
   const env = executorConfig?.['env'];
   if (typeof env === 'string' && isObjectText(env)) await mustBeKnownToAll(context, 'variables with commas', 7);
 }
 
-/** What the executor takes for it: standard input, the input of a function, the body of a request. */
+/** Maps the payload to the executor's option for it: stdin, function input or request body. */
 function payloadOf({ executor, executorConfig }: Job, payload: Json, written: string): ExecutorConfig {
   if (takesJson(executor)) {
-    // The text of the job's own input does not count.
+    // Clear the original JSON text of the job's own input.
     const none = executorConfig?.[WRITTEN_INPUT] === undefined ? {} : { [WRITTEN_INPUT]: '' };
     return { ...none, ...withInput({}, payload, written) };
   }
-  // Each program has an option of this name.
+  // Every external executor program has a `payload` option.
   const { payload: place }: Pick<ExecutorKind, 'payload'> = kindOf(executor) ?? { payload: { option: 'payload' } };
   if (payload === null || place === null) return {};
   const text = typeof payload === 'string' ? payload : compactJson(written);

@@ -1,6 +1,6 @@
 /**
- * Many runs in one call: of one job, each with an outcome of its own, as a batch; or runs that failed or were missed, chosen by a
- * filter and repeated together.
+ * Bulk handlers: enqueue a batch of runs of one job, read a batch, and replay failed or missed runs that match a
+ * filter.
  */
 import { CodedError } from '../base/errors.ts';
 import { sha256Hex } from '../base/hash.ts';
@@ -35,18 +35,18 @@ import { done, requestIdOf, submit } from './write-operations.ts';
 export const MANY = { 'run-many': runMany, batch: getBatch, 'run-again': runAgain };
 
 const RUNS_MAX = 10_000;
-/** Of the runs of one entry, which has room for more. */
+/** Size of the runs in one log entry, with headroom. */
 const PART_BYTES_MAX = 300_000;
-/** Between these other calls have their turns. */
+/** Runs parsed before yielding to other requests. */
 const RUNS_PER_TURN = 200;
 const LOOK_MS = 250;
 
 type Run = ManyRuns['runs'][number];
 
-/** What one entry begins of many runs. */
+/** The runs of one log entry. */
 export interface Part {
   readonly runs: Run[];
-  /** In the list of the call. */
+  /** Their indexes in the request. */
   readonly places: number[];
   bytes: number;
 }
@@ -75,7 +75,7 @@ async function runMany(context: ApiContext, call: Call): Promise<Answer> {
     const isLast = number === parts.length - 1;
     const intent = { type: 'run-jobs', name, runs, isLast, ...(batch === undefined ? {} : { batch }) } as const;
     const own = { ...call, requestId: number === 0 ? requestId : sha256Hex(`${requestId} part ${number}`) };
-    // As they were written: a time of day is another time when the call is repeated.
+    // Hash the runs as written: a time of day would resolve differently on a retry.
     const body = JSON.stringify(places.map((place) => given[place]));
     const result = done(await submit(context, own, intent, { body }), 'runs');
     batch = result.batch;
@@ -92,7 +92,7 @@ function readRuns({ body }: Call): readonly Json[] {
   throw invalid('the body', [{ field: 'runs', value: null, allowed, message: 'is not allowed' }]);
 }
 
-/** As they came: JavaScript may round the numbers of a payload. */
+/** The original JSON text of each run, since parsing may round numbers in a payload. */
 function textsOfRuns({ body }: Call): readonly string[] {
   const text = decodeText(body, 'the body');
   return partsOf(text.trimStart().startsWith('[') ? text : (membersOf(text).get('runs') ?? ''));
@@ -172,7 +172,7 @@ async function getBatch(context: ApiContext, call: Call): Promise<Answer> {
 }
 
 const FAILED = 'failed,partially-failed,missed';
-/** So long a failed run is repeated once only, however often the call is made. Its repeat may be repeated. */
+/** A failed run is replayed at most once in this period. The replay can itself be replayed. */
 const ONCE_MS = 7 * 86_400_000;
 
 async function runAgain(context: ApiContext, call: Call): Promise<Answer> {
@@ -186,7 +186,7 @@ async function runAgain(context: ApiContext, call: Call): Promise<Answer> {
   if (page === undefined) throw unknownJob(filter.job ?? '');
   const answers = new Map<string, JsonOut>();
   for (const name of new Set(page.items.map(({ run }) => run.job))) {
-    // As they came: those with the same concurrency key go one after another.
+    // Oldest first, to preserve the order of runs with the same concurrency key.
     const listed = page.items.filter(({ run }) => run.job === name).toReversed();
     const view = (await backend.job(name))?.job;
     for (const { run } of listed) {
@@ -206,20 +206,20 @@ async function runAgain(context: ApiContext, call: Call): Promise<Answer> {
   return { status: 202, headers: {}, body };
 }
 
-/** Throws for a filter that would be ignored: more runs would be repeated than the call means. */
+/** Rejects a filter that would be ignored, which would replay more runs than intended. */
 function mustReadAll({ query, body, name, id }: Call): void {
   const known = Object.keys({ ...OPERATIONS['run-again'].query, ...QUERY_EVERYWHERE });
   const given = [...Object.keys(query), ...(name === '' ? [] : ['name']), ...(id === '' ? [] : ['id'])];
   const unknown = given.find((field) => !known.includes(field.replace(/\[.*$/s, '')));
   if (unknown !== undefined)
     throw new CodedError('invalid', `unknown field: ${withNearestName(shorten(unknown, 60), known)}`);
-  // Over NATS the fields of the query are the body.
+  // Over NATS, the body holds the query fields.
   const sent = body.byteLength === 0 ? {} : parseJson(body);
   if (!isJsonMap(sent) || Object.entries(sent).some(([field, value]) => value !== '' && !Object.hasOwn(query, field)))
     throw new CodedError('invalid', 'the call has a body: filters belong in the address, such as ?job=backup');
 }
 
-/** A repeat is a run by hand, which waits for no parent: it would do what `after` has kept the job from. */
+/** A replay is a manual run, which waits for no parents, so it would bypass `after`. */
 function lackOfParents({ needsSinceMs }: ListedRun['run'], { job, arrived = [] }: JobView): CodedError | undefined {
   const missing = needsSinceMs === undefined ? [] : missingParents(job, arrived, needsSinceMs);
   if (missing.length === 0) return undefined;
@@ -227,7 +227,7 @@ function lackOfParents({ needsSinceMs }: ListedRun['run'], { job, arrived = [] }
   return new CodedError('conflict', `${lack}; to run the job all the same: carillon job run ${job.name}`);
 }
 
-/** With what it was given itself, and for its nominal time. */
+/** A replay keeps the original run's overrides and scheduled time. */
 function againOf({ run: { id, change, concurrencyKey, priority, scheduledAtMs } }: ListedRun): Part['runs'][number] {
   return {
     ...(scheduledAtMs === null ? {} : { scheduledAtMs }),
@@ -242,7 +242,7 @@ function againOf({ run: { id, change, concurrencyKey, priority, scheduledAtMs } 
   };
 }
 
-/** `ids`: of the runs that are repeated. */
+/** `ids` are the IDs of the original runs. */
 async function repeat(
   context: ApiContext,
   call: Call,
@@ -253,12 +253,12 @@ async function repeat(
   const note = (place: number, outcome: object) =>
     answers.set(ids[place] ?? '', { of: ids[place] ?? '', job: name, ...outcome });
   try {
-    // Its keys make the call safe to repeat.
+    // The runs' deduplication keys make this idempotent.
     const intent = { type: 'run-jobs', name, runs, isLast: true } as const;
     const result = done(await submit(context, own, intent), 'runs');
     for (const [place, outcome] of result.runs.entries()) note(place, writeOutcome(outcome));
   } catch (error) {
-    // The job may be disabled or gone, which keeps none of the others out.
+    // A disabled or deleted job must not block the other jobs.
     if (!(error instanceof CodedError) || !['not-found', 'conflict'].includes(error.code)) throw error;
     for (const place of ids.keys()) note(place, refusal(error));
   }

@@ -1,4 +1,4 @@
-/** Runs by hand: of a job, of a line without one, and their end before its time. */
+/** Handlers that start a run, cancel a run, and run an ad hoc command (`exec`). */
 import { CodedError } from '../base/errors.ts';
 import { sha256Hex } from '../base/hash.ts';
 import { writeInstant } from '../jobs/instant.ts';
@@ -59,7 +59,7 @@ async function runJob(context: ApiContext, call: Call): Promise<Answer> {
   );
 }
 
-/** A job whose inputs have no defaults is refused without values; then all that is missing is named. */
+/** Runs a job without overrides. If the job requires inputs, the error lists all that are missing. */
 async function runAsItIs(context: ApiContext, call: Call): Promise<Answer> {
   const { name } = call;
   try {
@@ -72,25 +72,28 @@ async function runAsItIs(context: ApiContext, call: Call): Promise<Answer> {
   }
 }
 
-/** Whoever runs jobs as they are could give one the secrets of others, and read them where the job sends its payload. */
+/** Below the operator role, a caller could otherwise put any secret in a payload and read it where the job sends it. */
 export function mustNameNoSecret({ rights }: Call, change: RunChange): void {
   if (rights === undefined || isAtLeast(rights.role, 'operator')) return;
   const [name] = secretsOfCaller(change);
   if (name !== undefined) throw tooLow(rights, `'run' with secret:${name}`, 'operator');
 }
 
-/** Of a run that has ended already the answer says how. */
+/** If the run has already finished, returns its outcome. */
 function stopRun(context: ApiContext, call: Call): Promise<Answer> {
   return awaitRun(context, call, { type: 'stop-run', run: call.id });
 }
 
-/** Waits for the end by default, unless the run begins later. Whoever goes away meanwhile ends nothing. `written`: see `run-terms.ts`. */
+/**
+ * Submits the intent and, by default, waits for the run unless it is delayed. A client disconnect does not cancel the
+ * run. For `written`, see `run-terms.ts`.
+ */
 async function awaitRun(context: ApiContext, call: Call, intent: Intent, written: object = {}): Promise<Answer> {
   const { wait, timeoutMs, again } = readRunQuery(call.query);
   const isWaiting = wait === undefined ? !(await beginsLater(context, intent)) : wait === 'true';
   const { backend, clock } = context;
   if (again !== undefined) await mustBeKnownToAll(context, "'again'", 9);
-  // A repeat must ask for the same change; what asks for none is as it always was.
+  // A retry must have the same overrides. Without any, the hash input stays empty, as in older builds.
   const { change, scheduledAtMs } = intent.type === 'run-job' ? intent : {};
   const terms = Object.keys(written).length === 0 ? [] : [written];
   const isPlain = change === undefined && scheduledAtMs === undefined && terms.length === 0;
@@ -100,7 +103,7 @@ async function awaitRun(context: ApiContext, call: Call, intent: Intent, written
     const beganMs = clock.monotonic();
     const result = done(await submit(context, call, intent, { body, again, waitMs: timeoutMs }), 'run');
     if (result.finished !== undefined || clock.monotonic() - beganMs < timeoutMs) return runAnswer(context, result);
-    // The wait is over. What had no slot when it was accepted may have begun since; where that cannot be read, this will do.
+    // The wait timed out. The run may have started since it was accepted, so try to refresh its state.
     const newest = await backend.run(result.run.id).catch(() => undefined);
     return runAnswer(context, { ...result, run: newest?.run ?? result.run });
   });
@@ -116,14 +119,14 @@ async function beginsLater({ backend }: ApiContext, intent: Intent): Promise<boo
 async function runAnswer(context: ApiContext, accepted: Extract<Submitted, { readonly type: 'run' }>): Promise<Answer> {
   const { finished, isRepeated } = accepted;
   const { id, state, job: name, beginsMs } = accepted.run;
-  // Before the run, which our client finds at the end.
+  // `run` must come last in the body, where our client looks for it.
   const job = {
     ...writeJob(finished?.job ?? accepted.job, context.clock.now()),
     ...(isRepeated === true ? { repeated: true } : {}),
   };
   if (finished === null) return problem('not-found', `run ${id} is no longer kept: its job was deleted meanwhile`);
   if (finished === undefined) {
-    // It is accepted and goes on, and can be asked for.
+    // The run is still active; point the client to it.
     const headers = { Location: `${jobPath(name)}/runs/${id}` };
     const begins = state === 'delayed' && beginsMs !== undefined ? { begins_at: writeInstant(beginsMs) } : {};
     return { status: 202, headers, body: { ...job, run: { id, state, ...begins } } };
@@ -132,7 +135,7 @@ async function runAnswer(context: ApiContext, accepted: Extract<Submitted, { rea
   return { status: 200, headers: { Location: jobPath(name) }, body: { ...job, run } };
 }
 
-/** `exec`: runs a line for which no job is stored. Such runs hang on a job of Carillon's own, which keeps the last of them. */
+/** The built-in job that owns and retains the runs of `exec`. */
 export const LINES_JOB = fullJob({
   name: '_exec',
   displayName: 'lines run by carillon exec',
@@ -140,7 +143,7 @@ export const LINES_JOB = fullJob({
   executor: 'shell',
   executorConfig: { command: 'true', shell: 'true' },
   targets: 1,
-  // Each may hold a line and an input of 64 KiB.
+  // Each run can hold 64 KiB of command and input.
   keepRuns: 100,
 });
 
@@ -159,7 +162,7 @@ async function runLine(context: ApiContext, call: Call): Promise<Answer> {
     done(await submit(context, first, { type: 'put-job', job: shortJob(LINES_JOB), runOnCreate: false }), 'job');
   }
   const tags = parseTags(change.tags ?? null);
-  // Without a count it is one node, rather than all that match.
+  // Without a count in the tags, run on one node rather than on all that match.
   const targets = tags.type === 'tags' && tags.count !== null ? null : 1;
   return awaitRun(context, own, { type: 'run-job', name: LINES_JOB.name, change: { ...change, targets } });
 }

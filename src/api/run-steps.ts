@@ -1,4 +1,4 @@
-/** The steps of one run, from its schedule to its end, for `why`. */
+/** The chronological steps of one run, for `why`. */
 import { byWhom } from '../jobs/caller.ts';
 import { formatDuration } from '../jobs/duration.ts';
 import { shortDuration } from '../jobs/field-kinds.ts';
@@ -13,9 +13,9 @@ interface Step {
   readonly text: string;
 }
 
-/** Shown of a run on many nodes. */
+/** Maximum executions shown. */
 const EXECUTIONS_MAX = 20;
-/** A run that has its place so soon after its last parent has waited for nothing else. */
+/** A run placed this soon after its last parent finished was waiting only for its parents. */
 const PLACING_MS = 1_000;
 
 export function stepsOf({ run, executions }: FinishedRun, lacking: Lacking): readonly Step[] {
@@ -50,7 +50,7 @@ export function stepsOf({ run, executions }: FinishedRun, lacking: Lacking): rea
   return steps;
 }
 
-/** Once it has its place, only a lack of nodes has left a trace. */
+/** Once a run has been placed, its wait reason is known only if it was recorded, as for a lack of nodes. */
 function whatFor({ reason, lack, state }: RunView, lacking: Lacking): string {
   const isKnown = Object.hasOwn(WAIT_WORDS, reason) || lack !== undefined || state === 'pending' || state === 'missed';
   return isKnown ? ` ${waitWords(reason, lacking)}` : ' for its turn';

@@ -1,4 +1,4 @@
-/** When a run begins, and which key it has, as a call says it. */
+/** Parses a run's enqueue options: start time, deduplication key, concurrency key and priority. */
 import { CATCH_UP_WINDOW_MS } from '../jobs/catch-up.ts';
 import type { WallClock } from '../jobs/instant.ts';
 import type { Job, Json } from '../jobs/job.ts';
@@ -10,10 +10,7 @@ import { TERMS } from './rows/row.ts';
 
 type Wanted = Readonly<Record<string, Json>>;
 
-/**
- * As they were written: a repeat must ask for the same, and a time of day is another time by then. Empty: the call has none. Empty
- * values ask for nothing.
- */
+/** Returns the non-empty options unparsed, for the body hash: a time of day would resolve differently on a retry. */
 export function writtenTerms(wanted: Wanted): Wanted {
   const isTerm = ([name, value]: readonly [string, Json]) =>
     Object.hasOwn(TERMS, name) && value !== null && value !== '';
@@ -36,7 +33,7 @@ export function readTerms(wanted: Wanted, clock: WallClock, { key: ownKey }: Pic
   if ((key ?? ownKey) === '' && (keyForMs !== undefined || onSameKey !== undefined))
     throw fault(needsKey, wanted[needsKey], 'this with a key', 'has no key');
   return {
-    // What has just passed begins at once, since clocks differ.
+    // A time that has just passed starts immediately, to allow for clock skew.
     ...(at === undefined ? {} : { atMs: readToCome('at', at, clock, CATCH_UP_WINDOW_MS) }),
     ...(delayMs === undefined ? {} : { delayMs }),
     ...(key === undefined ? {} : { key: storedKey(key) }),

@@ -1,6 +1,6 @@
 /**
- * Reasons of runs in words, for all answers that show runs: the page, the command line and `why` say the same. Jobs and holders of
- * shared limits are read once for all runs of an answer.
+ * Explains in words why a run is waiting, failed or was missed, so that the web UI, the CLI and `why` agree. Jobs and
+ * the holders of shared limits are read once per response.
  */
 import type { Clock } from '../base/time.ts';
 import { writeInstant } from '../jobs/instant.ts';
@@ -33,14 +33,14 @@ export class RunWords {
   readonly #jobs = new Map<string, Promise<JobView | undefined>>();
   #running: Promise<readonly RunView[]> | undefined;
 
-  /** `jobs`: those that the answer has at hand. */
+  /** `jobs` seeds the cache with jobs that the caller has already loaded. */
   constructor({ backend, clock }: Pick<ApiContext, 'backend' | 'clock'>, jobs: readonly JobView[] = []) {
     this.#backend = backend;
     this.#clock = clock;
     for (const view of jobs) this.#jobs.set(view.job.name, Promise.resolve(view));
   }
 
-  /** What a run waits for, or why it failed or never began; '' if there is nothing to say. */
+  /** Returns '' if there is nothing to explain. */
   async why({ run, telling }: Pick<ListedRun, 'run' | 'telling'>): Promise<string> {
     const { state, reason } = run;
     if (state === 'delayed') return run.beginsMs === undefined ? TURN : `waits until ${writeInstant(run.beginsMs)}`;
@@ -58,7 +58,7 @@ export class RunWords {
     const view = await this.#job(run.job);
     if (view === undefined) return { lack, tags: change?.tags ?? null, nodes };
     const { job } = view;
-    // A run keeps its units between two attempts.
+    // A run keeps its acquired units between attempts.
     const limits = job.limits === null || run.holds !== undefined ? [] : await this.#limitsInTheWay(run, job.limits);
     const heldBy = level < 9 ? undefined : this.#holdOf(run, view);
     const parents = awaitedParents(run, view);
@@ -99,7 +99,7 @@ export class RunWords {
         : [{ name: limit.name, rate: writeRate(limit.rate), holders: [] }],
     );
     if (full.length === 0 && rated.length > 0) return rated;
-    // Free units may be kept for a run that has waited longer.
+    // Free units may be reserved for a run that has waited longer.
     if (full.length === 0) return reason === 'limit' ? named.map(({ name }) => ({ name, holders: [] })) : [];
     this.#running ??= this.#backend.allRuns(RUNNING).then((page) => (page?.items ?? []).map(({ run }) => run));
     const running = await this.#running;
@@ -110,7 +110,7 @@ export class RunWords {
   }
 }
 
-/** The leader notes what a run lacks only after a while. Until then one that no live node can run says so by this. */
+/** Detects that no live node can run the job, which the leader records only after a delay. */
 function lackNow(job: Job, nodes: readonly LiveNode[] | null): Lack | undefined {
   const parsed = parseTags(job.tags);
   if (nodes === null || parsed.type === 'fault') return undefined;
@@ -119,22 +119,22 @@ function lackNow(job: Job, nodes: readonly LiveNode[] | null): Lack | undefined 
   return { matching: matching.length, full: 0, drained: 0, incapable: matching.length };
 }
 
-/** The parents that a run waits for since its day began, or that it lacked when it was missed. */
+/** The parents that a run is waiting for, or was waiting for when it was missed. */
 function awaitedParents(run: Waiting, { job, arrived = [] }: JobView): readonly string[] {
   const { state, reason, needsSinceMs, finishedMs } = run;
   if (needsSinceMs === undefined || (state !== 'pending' && reason !== 'parents')) return [];
-  // The job keeps only the newest end of each parent: one that came too late may hide one that came in time.
+  // Only each parent's latest completion is stored, so a late one may hide one that was on time.
   const inTime = arrived.filter(({ atMs }) => atMs <= (finishedMs ?? atMs));
   return missingParents(job, inTime, needsSinceMs);
 }
 
-/** Holders are looked for among so many runs. */
+/** The runs that are searched for holders of a shared limit. */
 const RUNNING: RunFilter = {
   ...{ states: ['running'], sinceMs: null, untilMs: null, job: null, text: '', isByJob: false, node: null },
   ...{ metadata: {}, limit: 1_000, cursor: null },
 };
 
-/** A run that somebody starts while its job is paused runs. */
+/** A manual run started during a pause is not held back. */
 function holdOf(run: Waiting, { job, paused }: JobView, nowMs: number): Lacking['heldBy'] {
   const { state, cause, createdMs = 0 } = run;
   if (state !== 'pending') return undefined;

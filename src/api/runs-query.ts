@@ -1,4 +1,4 @@
-/** The query of the list of all runs, and of one run that is waited for. */
+/** Parses the queries for listing runs and for waiting on one run. */
 
 import type { WallClock } from '../jobs/instant.ts';
 import type { RunFilter } from './backend/list-runs.ts';
@@ -23,7 +23,7 @@ export function writeRunPlace({ list, at, run }: RunPlace): string {
   return [list, at, run].join('.');
 }
 
-/** How long to wait for the end of a run; null: not at all. */
+/** Returns null if the request does not wait. */
 export function readRunWait(query: Query): number | null {
   return readFields(OPERATIONS['run-get'].query, query).wait ?? null;
 }

@@ -1,4 +1,4 @@
-/** Secrets are encrypted here, by the server that takes the call: the log, the state and their copies never hold a value. */
+/** Handlers for secrets. The receiving server encrypts them, so the Raft log and the state never hold plaintext. */
 import { CodedError } from '../base/errors.ts';
 import { MASKED_CHARACTERS_MIN } from '../base/mask.ts';
 import type { SecretBox } from '../cluster/secret-box.ts';
@@ -55,7 +55,7 @@ async function deleteSecret(context: ApiContext, call: Call): Promise<Answer> {
   return { status: 200, headers: {}, body: writeSecret(found, context.secrets?.box) };
 }
 
-/** Each by itself, so that a repeat goes on where this one has stopped. */
+/** Re-encrypts secrets one at a time, so that a retry continues where this request stopped. */
 async function rekeySecrets(context: ApiContext, call: Call): Promise<Answer> {
   const { box } = keyOf(context);
   const old = (await context.backend.secrets()).filter(({ value }) => !box.isCurrent(value.sealed));
@@ -68,13 +68,13 @@ async function rekeySecrets(context: ApiContext, call: Call): Promise<Answer> {
   }
   for (const { name, sealed, value = '' } of opened) {
     const change = { kind: 'secret', name, value: { sealed: box.seal(name, value) }, instead: sealed } as const;
-    // Who has set the secret meanwhile has used the present key, or will be asked again.
+    // A refusal means that the secret was set meanwhile: with the current key, or else the next rekey covers it.
     await submit(context, { ...call, requestId: undefined }, { type: 'set-record', ...change });
   }
   return { status: 200, headers: {}, body: { rekeyed: opened.length } };
 }
 
-/** For a put: secrets that the cluster does not have, that name nothing, or that others can read. */
+/** Warns about a job's missing secrets, malformed secret references and plaintext secrets. */
 export function secretWarnings(
   { backend, secrets }: Pick<ApiContext, 'backend' | 'secrets'>,
   job: Job,
@@ -99,7 +99,7 @@ export function secretWarnings(
   ];
 }
 
-/** From it on jobs can name secrets. */
+/** Since this feature level, jobs can refer to secrets. */
 export const SECRETS_LEVEL = 8;
 const TOO_EARLY =
   'secret:NAME stays text, since not every server knows secrets yet: put the job again after the upgrade';
@@ -122,7 +122,7 @@ async function find({ backend }: ApiContext, name: string): Promise<RecordRow<'s
   return found;
 }
 
-/** What is wrong with it is said without it. */
+/** Errors never include the value. */
 function readValue({ body }: Call): string {
   const sent: unknown = body.byteLength === 0 ? {} : parseJson(body);
   const { value } = Object(sent) as { readonly value?: unknown };

@@ -1,4 +1,4 @@
-/** Events that start a job: a call of its webhook, or a message. Each starts one run, with the message as its payload. */
+/** Starts runs from webhooks and NATS messages. Each event starts one run, with its body as the payload. */
 import { isUtf8 } from 'node:buffer';
 import { createHmac } from 'node:crypto';
 import { CodedError } from '../base/errors.ts';
@@ -22,7 +22,7 @@ export const EVENT_CODE = { hook: callHook };
 
 async function callHook(context: ApiContext, call: Call): Promise<Answer> {
   const { backend } = context;
-  // First and for each call, so that the time tells nobody which jobs there are.
+  // Do the same lookups for every request, so that timing does not reveal which jobs exist.
   const job = (await backend.jobToRun(call.name, true))?.job;
   const secret = await secretOf(context, job === undefined ? '' : startsBy(job).webhookSecret);
   if (!isKnownTo(call, secret) || job === undefined)
@@ -35,7 +35,7 @@ export function acceptedEvent({ run, isRepeated }: Extract<RunOutcome, { readonl
   return { status: 202, headers: {}, body: { job: run.job, run: { id: run.id, state: run.state }, ...repeated } };
 }
 
-/** Null: nobody can know it. */
+/** Returns null if the webhook has no secret, or refers to one that is unavailable. */
 async function secretOf({ backend, secrets }: ApiContext, written: string): Promise<string | null> {
   const rows = await backend.secrets();
   let isMissing = written === '';
@@ -49,7 +49,7 @@ async function secretOf({ backend, secrets }: ApiContext, written: string): Prom
 }
 
 function isKnownTo({ query, body, hook = {} }: Call, secret: string | null): boolean {
-  // As much work for a job without a webhook.
+  // Do the same work for a job without a webhook.
   const own = secret ?? 'none';
   const signature = `sha256=${createHmac('sha256', own).update(body).digest('hex')}`;
   const given = [query['key'], hook.secret].map((key) => typeof key === 'string' && isSameToken(key, own));
@@ -57,7 +57,7 @@ function isKnownTo({ query, body, hook = {} }: Call, secret: string | null): boo
   return secret !== null && (isSigned || given.includes(true));
 }
 
-/** `call`: the message as its body, and an id that its repeats share. */
+/** `call` has the event as its body, and a request ID that its duplicates share. */
 async function startByEvent(
   context: ApiContext,
   call: Pick<Call, 'name' | 'body' | 'requestId'> & { readonly by?: Caller },
@@ -78,7 +78,7 @@ export interface JobEvent {
 
 export type EventOutcome =
   | Extract<RunOutcome, { readonly type: 'run' }>
-  /** `isRepeated`: the event has started a run earlier, which is no longer kept. */
+  /** `isRepeated` means that the event already started a run, which is no longer retained. */
   | { readonly type: 'failed'; readonly error: unknown; readonly isRepeated?: true };
 
 /** Leaves room in a log entry. */
@@ -108,7 +108,7 @@ export async function startByEvents(
   return outcomes;
 }
 
-/** As many events as fit in one entry. An invalid one has its outcome already. */
+/** Prepares as many events as fit in one entry. Invalid events become failed outcomes. */
 function prepareBatch(job: Job, events: readonly JobEvent[]): readonly (EventRun | EventOutcome)[] {
   const prepared: (EventRun | EventOutcome)[] = [];
   let bytes = 0;
@@ -146,7 +146,7 @@ async function submitBatch(context: ApiContext, name: string, events: readonly E
 
 const EMPTY = { query: {}, id: '' };
 
-/** Of any length, and never the request id of another client. */
+/** Accepts an ID of any length, and namespaces it so that it cannot collide with a client's request ID. */
 function ownRequestId(requestId: string): string {
   return `event ${sha256Hex(requestId)}`;
 }
@@ -156,7 +156,7 @@ function changeOfEvent(job: Job, body: Uint8Array): Pick<EventRun, 'change'> {
   return Object.keys(change).length === 0 ? {} : { change };
 }
 
-/** The sender is a stranger: whatever looks like the name of a secret stays text. */
+/** The sender is untrusted, so anything that looks like a secret reference stays literal text. */
 function payloadOf(job: Job, body: Uint8Array) {
   if (kindOf(job.executor)?.payload === null) return {};
   const text = textOf(body);
@@ -165,14 +165,14 @@ function payloadOf(job: Job, body: Uint8Array) {
   return { ...change, executorConfig: withoutReferences(change.executorConfig ?? {}) };
 }
 
-/** Programs send events. A zero among the first bytes is data, which a guess at UTF-16 would garble. */
+/** A zero among the first bytes is data here; detecting it as UTF-16 would garble the event. */
 function textOf(body: Uint8Array): string {
   if (!body.subarray(0, 2).includes(0)) return decodeText(body, 'the body');
   if (isUtf8(body)) return Buffer.from(body).toString();
   throw new CodedError('invalid', 'the body is not UTF-8: send binary data as text, such as base64');
 }
 
-/** Undefined: the text is no object or list in JSON. */
+/** Returns undefined unless the text is a JSON object or array. */
 function jsonIn(text: string): Json | undefined {
   if (!/^\s*[[{]/.test(text)) return undefined;
   try {

@@ -1,7 +1,6 @@
 /**
- * The names of the fields in a document, and fields that no job has. Dkron's clients may send some, so the doors take the job
- * without them and say so; the command line, which has no older clients to be kind to, refuses them. Most are slips of the pen,
- * and the field that was meant is missing then.
+ * Detects unknown fields in job documents. The API ignores them with a warning, because Dkron clients may send some;
+ * the CLI rejects them. Most are typos, so a similar missing field is suggested.
  */
 import { CodedError, type Fault } from '../base/errors.ts';
 import { nearestName, withNearestName } from '../base/nearest-name.ts';
@@ -15,7 +14,7 @@ type Document = Readonly<Record<string, unknown>>;
 const NAMES: readonly string[] = DOCUMENT_FIELDS.map(({ json }) => json);
 const KNOWN: ReadonlySet<string> = new Set([...NAMES, ...READ_ONLY_FIELDS]);
 const SHOWN_MAX = 10;
-/** What others call our fields. */
+/** Other schedulers' names for job fields. */
 const ALIASES = new Map(
   Object.entries({
     cron: 'schedule',
@@ -31,8 +30,7 @@ const ALIASES = new Map(
 );
 
 /**
- * With the names that the fields have here: Dkron reads them in any case, such as `Name` or `Executor_Config`. What is there
- * under its own name counts.
+ * Normalises the case of field names, since Dkron accepts `Name` or `Executor_Config`. An exact match takes precedence.
  */
 export function withFieldNames<Value>(document: Readonly<Record<string, Value>>): Readonly<Record<string, Value>> {
   const nameOf = (key: string): string => {
@@ -42,13 +40,12 @@ export function withFieldNames<Value>(document: Readonly<Record<string, Value>>)
   return Object.fromEntries(Object.entries(document).map(([key, value]) => [nameOf(key), value]));
 }
 
-/** Of a document that is taken all the same. */
 export function unknownFieldWarnings(document: Document): string[] {
   const names = unknownFields(document);
   return names.length === 0 ? [] : [`unknown fields were ignored: ${shownNames(names, document)}`];
 }
 
-/** Of a document that is refused: a field that was misspelt may be why another one is missing. */
+/** For a rejected document: a misspelt field may explain why another one is missing. */
 export function misspeltFields(document: Document): Fault[] {
   const missing = missingFields(document);
   return unknownFields(document)
@@ -60,7 +57,7 @@ export function misspeltFields(document: Document): Fault[] {
     });
 }
 
-/** For who refuses such a document. `subject` is the job, or where the document came from. */
+/** For callers that reject unknown fields. `subject` is the job or the document's source. */
 export function unknownFieldsError(document: Document, subject: string): CodedError | undefined {
   const names = unknownFields(document);
   if (names.length === 0) return undefined;

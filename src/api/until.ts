@@ -1,6 +1,6 @@
 /**
- * Requests that are meant until some time, by the header `Carillon-Until`. While NATS is away its clients keep requests, and may
- * send them hours later, when nobody waits for the answer and the request id is forgotten.
+ * Request deadlines (`Carillon-Until`). A disconnected NATS client buffers requests and may send them hours later, when
+ * the caller has given up and the request ID has expired.
  */
 import { writeInstant } from '../jobs/instant.ts';
 import { type Answer, type ApiContext, type Call, clockIn } from './call.ts';
@@ -10,7 +10,7 @@ import { instant } from './query-kinds.ts';
 
 export const UNTIL_HEADER = 'Carillon-Until';
 
-/** Undefined: the request is in time, or says no time. Throws if its time cannot be read. */
+/** Returns a 408 response if the deadline has passed. Throws if the header is invalid. */
 export function refuseLate(context: ApiContext, { until }: Call): Answer | undefined {
   if (until === undefined) return undefined;
   const clock = clockIn(context);

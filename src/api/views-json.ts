@@ -1,4 +1,4 @@
-/** Runs, executions, fires and nodes as clients see them: Dkron's fields with its zero values, and ours beside them. */
+/** Serialises runs, executions, fires and nodes for clients: Dkron's fields, with Go's zero values, plus our own. */
 import { depthOfJson, JSON_DEPTH_MAX } from '../base/text.ts';
 import type { Holder } from '../executors/executor.ts';
 import { callerText } from '../jobs/caller.ts';
@@ -14,16 +14,16 @@ import { type JsonOut, WrittenJson } from './json-text.ts';
 import { lastLine } from './output-text.ts';
 import { writeOptions } from './written-options.ts';
 
-/** Output as an answer shows it: the whole, or its end. */
+/** Output for a response, either complete or its tail. */
 export interface OutputText {
   readonly text: string;
   readonly isTruncated: boolean;
-  /** It does not end before this process closes the output. */
+  /** The process that keeps the output open, and so the execution running. */
   readonly waitsFor?: Holder | undefined;
   readonly progress?: WorkProgress | undefined;
 }
 
-/** Dkron's fields, then ours. `output_truncated` is Dkron's in lists only; where output is cut, it is said anywhere. */
+/** Dkron has `output_truncated` only in lists; we also set it elsewhere when it is true. */
 export function writeExecution(view: ExecutionView, output: OutputText, form: 'single' | 'listed' = 'single'): JsonOut {
   return {
     id: view.id,
@@ -33,7 +33,7 @@ export function writeExecution(view: ExecutionView, output: OutputText, form: 's
     success: view.state === 'succeeded',
     output: output.text === '' ? undefined : output.text,
     node_name: view.nodeName,
-    // Beyond 2^53: written exactly.
+    // Exceeds 2^53, so it needs a bigint.
     group: BigInt(view.group),
     attempt: view.attempt,
     output_truncated: form === 'listed' || output.isTruncated ? output.isTruncated : undefined,
@@ -78,12 +78,12 @@ export function writeRun(view: RunView) {
   } satisfies JsonOut;
 }
 
-/** The end of another job that a run, or the next run, follows. */
+/** The completion of a parent job. */
 export function writeArrival({ job, run, state, atMs }: Arrival) {
   return { job, run, state, at: writeInstant(atMs) } satisfies JsonOut;
 }
 
-/** Under the names that they have in a job. It may be large, so lists go without. */
+/** The run's overrides, under their job field names. They can be large, so lists omit them. */
 export function writeGiven({ change }: RunView): Readonly<Record<string, JsonOut>> {
   if (change === undefined) return {};
   const { executorConfig, tags } = change;
@@ -92,7 +92,6 @@ export function writeGiven({ change }: RunView): Readonly<Record<string, JsonOut
   };
 }
 
-/** `why`: in words, or ''. */
 export function writeListedRun({ run, nodes, startedMs, tookMs, nextTryMs, telling }: ListedRun, why: string): JsonOut {
   const line = isFinished(run.state) ? lastLine(telling?.outputTail ?? '') : '';
   return {
@@ -106,7 +105,7 @@ export function writeListedRun({ run, nodes, startedMs, tookMs, nextTryMs, telli
   };
 }
 
-/** One instant that ran or is open, or a stretch of instants with one outcome. */
+/** One scheduled time with a run, or a range of times with the same outcome. */
 export function writeFire(view: FireView): Readonly<Record<string, JsonOut>> {
   const { outcome, reason, index } = view;
   const madeUp = view.isMadeUp === true ? { made_up: true } : {};
@@ -137,16 +136,16 @@ export function isOpen(state: ExecutionState): boolean {
   return state === 'assigned' || state === 'started';
 }
 
-/** A result is JSON text; shown as what it means, unless it is too deep for those who read or write it. */
+/** Embeds a JSON result as a value, or as a string if it is nested too deeply. */
 export function readResult(text: string | null): JsonOut {
   if (text === null) return null;
   if (depthOfJson(text) > JSON_DEPTH_MAX) return text;
   try {
     const value = JSON.parse(text) as JsonOut;
-    // JavaScript may round its numbers.
+    // Keep the original text if parsing changed it, for example by rounding numbers.
     return JSON.stringify(value) === text ? value : new WrittenJson(text);
   } catch {
-    // What is not JSON is shown as it is rather than lost.
+    // Return invalid JSON as a string rather than lose it.
     return text;
   }
 }
@@ -186,7 +185,7 @@ export function writeLeader(view: NodeView): Readonly<Record<string, JsonOut>> {
   };
 }
 
-/** Serf's numbers. */
+/** Serf's member status codes. */
 function statusOf({ isAlive, hasLeft }: NodeView): keyof typeof STATUS_TEXTS {
   if (isAlive) return 1;
   return hasLeft ? 3 : 4;
@@ -199,9 +198,9 @@ function splitAddress(address: string): { readonly host: string; readonly port: 
   return match === null ? { host: address, port: 0 } : { host: match[1] as string, port: Number(match[2]) };
 }
 
-/** Go's zero time: "never", and what `finished_at` shows while an execution is open. */
+/** Go's zero time. It means "never", as in the `finished_at` of an active execution. */
 const ZERO_TIME = '0001-01-01T00:00:00Z';
-/** RFC 3339 has no later years. */
+/** The end of year 9999, the last that RFC 3339 allows. */
 const LAST_MS = 253_402_300_799_999;
 
 export function writeInstantOrNull(instantMs: number | null): string | null {

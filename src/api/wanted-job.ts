@@ -1,4 +1,4 @@
-/** A job as a client wants it: read from its document, checked, and with what the put should warn of. */
+/** Prepares a job for saving: parses and validates its document, and collects warnings. */
 import type { CodedError } from '../base/errors.ts';
 import { decodeText } from '../base/text.ts';
 import { CATCH_UP_WINDOW_MS } from '../jobs/catch-up.ts';
@@ -30,7 +30,6 @@ export interface Wish extends WantedJob {
   readonly warnings: readonly string[];
 }
 
-/** The one job in the body of the call. */
 export async function readWish(context: ApiContext, call: Call): Promise<Wish> {
   const document = withWrittenOptions(parseJson(call.body), () => decodeText(call.body, 'the body'));
   return wishOf(context, call, document);
@@ -66,14 +65,13 @@ export async function wishOf(context: ApiContext, call: Call, document: Json): P
   };
 }
 
-/** Why a run by hand would be refused. */
+/** Returns why a manual run would be rejected. */
 function whyNotRun(job: Job): string | undefined {
   if (job.disabled && startsBy(job).isScheduled) return 'the job is disabled';
   const [missing] = neededInputs(job.inputs);
   return missing === undefined ? undefined : `the job needs a value for its input ${missing}`;
 }
 
-/** Of the job that has the name now. */
 async function storedTimes(
   { backend }: ApiContext,
   call: Call,
@@ -84,7 +82,7 @@ async function storedTimes(
   return view === undefined ? {} : { stored: { ...view.job, zone: view.zone } };
 }
 
-/** A leader of an earlier build gives the runs to any node. */
+/** An older leader would assign the runs to nodes without the executor. */
 function earlyWarnings(job: Job, level: number): readonly string[] {
   if (level >= 7 || hasExecutor({}, job)) return [];
   return [`not every server knows the executor ${job.executor} yet: its runs may fail until all are upgraded`];
@@ -98,7 +96,7 @@ function recentTimeWarnings(job: Job, level: number, nowMs: number): readonly st
   return ageMs >= 0 && ageMs < CATCH_UP_WINDOW_MS ? [pastTimeWarning(job.schedule)] : [];
 }
 
-/** `view`: the job as it was stored. */
+/** Adds warnings for fields that the stored job lacks. */
 export function warningsOf({ full, warnings }: Wish, { job }: JobView): readonly string[] {
   const stored = fullJob(job);
   const notKept = LATER_FIELDS.filter(([key]) => JSON.stringify(full[key]) !== JSON.stringify(stored[key])).map(
@@ -108,12 +106,12 @@ export function warningsOf({ full, warnings }: Wish, { job }: JobView): readonly
   return [...warnings, ...notKept];
 }
 
-/** Servers of earlier builds leave them out. */
+/** Fields that older servers drop. */
 const LATER_FIELDS = (Object.entries(JOB_FIELDS) as [keyof Job, Field<unknown>][]).filter(
   ([, { level = 1, valueLevels }]) => level > 1 || valueLevels !== undefined,
 );
 
-/** The state says that a parent is not there, and not which. */
+/** The state machine does not say which parent is missing, so look it up. */
 export async function refusalOfPut({ backend }: ApiContext, wish: Wish, refusal: Omit<Refusal, 'type'>) {
   const missing: string[] = [];
   if (refusal.message === 'there is no such job')
@@ -122,7 +120,7 @@ export async function refusalOfPut({ backend }: ApiContext, wish: Wish, refusal:
   return refusalOf(wish, refusal, missing.length === 0 ? undefined : missing);
 }
 
-/** The check has found no fault; whether the parent and the limits are there is known to the state alone. */
+/** Converts a state machine refusal, such as a missing parent or limit, into a validation error. */
 export function refusalOf(
   { full }: Wish,
   { code, message, field }: Omit<Refusal, 'type'>,

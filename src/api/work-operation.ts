@@ -1,4 +1,4 @@
-/** `work`: a program tells what it has done for jobs, and takes what is to be done. */
+/** The `work` operation: a worker's long poll, which reports progress and results and receives new tasks. */
 import { CodedError, type Fault, noSuch } from '../base/errors.ts';
 import { membersOf, partsOf } from '../base/json-parts.ts';
 import { decodeText } from '../base/text.ts';
@@ -21,7 +21,7 @@ const WAIT_MS_MAX = 10_000;
 const TAGS_MAX = 100;
 /** Names and values together. Tags are stored in the replicated state. */
 const TAGS_BYTES_MAX = 8 * 1024;
-/** Of `place` and `execution`, which the server has issued. */
+/** Limit for `place` and `execution`, which the server issues. */
 const ID_LENGTH_MAX = 200;
 
 export async function doWork(context: ApiContext, { body }: Call): Promise<Answer> {
@@ -29,7 +29,7 @@ export async function doWork(context: ApiContext, { body }: Call): Promise<Answe
   if (workers === null) throw new CodedError('internal', 'this server looks after no workers');
   const call = readWorkerCall(parseJson(body), decodeText(body, 'the body'));
   for (const name of call.jobs) {
-    // A refusal ends the worker, so one put elsewhere a moment ago is looked for.
+    // A rejection stops the worker, so catch up before rejecting: the job may have just been saved elsewhere.
     if ((await backend.jobToRun(name, false))?.job.executor === 'worker') continue;
     const job = (await backend.jobToRun(name, true))?.job;
     if (job === undefined) throw new CodedError('not-found', noSuch('job', shorten(name, 78)));
@@ -40,7 +40,7 @@ export async function doWork(context: ApiContext, { body }: Call): Promise<Answe
   return { status: 200, headers: {}, body: writeAnswer(await awaitWork(context, workers, call)) };
 }
 
-/** The caller may lose its token, or the token may lose a job, while the call waits. */
+/** The token may be revoked, or a job may leave its scope, during the wait. */
 async function awaitWork(
   { backend, unlessRevoked }: ApiContext,
   workers: WorkerPort,
@@ -50,12 +50,12 @@ async function awaitWork(
   if (unlessRevoked === undefined) return waiting;
   try {
     const answer = await unlessRevoked(waiting);
-    // Throws for a job that is no longer one of the token's.
+    // Throws if the job is no longer in the token's scope.
     for (const job of new Set(answer.start.map((task) => task.job))) await backend.jobToRun(job, false);
     return answer;
   } catch (error) {
     if (error instanceof CodedError && (error.code === 'unauthorized' || error.code === 'forbidden')) {
-      // Otherwise runs would be assigned to the worker, and be lost, until its silence is noticed.
+      // Deregister the worker, or runs would be assigned to it and lost until it times out.
       const runs = call.runs.map((run) => ({ ...run, output: '' }));
       await workers.call({ ...call, runs, waitMs: 0, isLeaving: true }).catch(() => {});
     }
@@ -65,7 +65,7 @@ async function awaitWork(
 
 type Document = Readonly<Record<string, Json>>;
 
-/** Throws `invalid`. `written`: the same as it came, since JavaScript may round the numbers of a result. */
+/** Throws `invalid`. `written` is the original JSON text, since parsing may round numbers in a result. */
 export function readWorkerCall(value: Json, written = JSON.stringify(value)): WorkerCall {
   const faults: Fault[] = [];
   const wrong = (field: string, found: Json | undefined, allowed: string): void => {
@@ -90,7 +90,7 @@ export function readWorkerCall(value: Json, written = JSON.stringify(value)): Wo
   if (waitMs < 0 || waitMs > WAIT_MS_MAX) wrong('wait', wait, 'a duration from 0s to 10s');
   const list = Array.isArray(runs) ? (runs as readonly Json[]) : undefined;
   if (list === undefined || list.length > RUNS_MAX) wrong('runs', runs, `a list of at most ${RUNS_MAX} attempts`);
-  // A program with attempts has had an answer. Without its place no server could tell which attempts it has never begun.
+  // A worker with attempts must send `place`; without it, the server cannot tell which attempts it never started.
   if (!isId(place) && (place !== null || (list ?? []).length > 0)) wrong('place', place, '`place` of the last answer');
   const texts = partsOf(membersOf(written).get('runs') ?? '');
   const read = (list ?? [])

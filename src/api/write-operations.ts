@@ -1,4 +1,4 @@
-/** The operations that change something: each is one submission, whose result the backend hands out after its apply. */
+/** Handlers that delete, enable, pause and acknowledge jobs, drain nodes and manage shared limits. */
 import assert from 'node:assert/strict';
 import { CodedError } from '../base/errors.ts';
 import { sha256Hex } from '../base/hash.ts';
@@ -60,15 +60,15 @@ function toggleJob(context: ApiContext, call: Call, disabled?: boolean): Promise
   });
 }
 
-/** A repeat must ask for the same; what expects nothing is as it always was. */
+/** The input of the body hash. Without an expected version it stays empty, as in older builds. */
 function bodyOf({ expectedIndex }: Expecting): string {
   return expectedIndex === undefined ? '' : `of ${expectedIndex}`;
 }
 
-/** A job that is so already stays as it is, so that the call can be repeated. */
+/** Idempotent: a job already in the requested state is left unchanged. */
 async function setDisabled(context: ApiContext, call: Call, disabled: boolean): Promise<Answer> {
   const { backend } = context;
-  // A leader of an older build would turn the job whatever it is.
+  // An older leader would toggle the job regardless of its state.
   await backend.catchUp();
   const found = await backend.job(call.name);
   const isSo = found?.job.job.disabled === disabled && call.ifMatch === undefined;
@@ -89,15 +89,15 @@ async function pauseJobs(context: ApiContext, call: Call): Promise<Answer> {
   return withWarnings(answer, isShared ? await otherZones(context, call.query, until) : []);
 }
 
-/** The first jobs tell whether their zones differ. */
+/** Only this many jobs are checked for a different time zone. */
 const ZONES_OF_MAX = 500;
 
-/** For a pause of several jobs, if the clock of one of them shows the end at another moment. */
+/** Warns if `until` would be a different instant in the time zone of one of the paused jobs. */
 async function otherZones(context: ApiContext, query: Call['query'], until: string): Promise<readonly string[]> {
   const { nowMs, zone: taken } = clockIn(context);
   const { filter } = readJobsQuery(query, nowMs);
   const { items } = await context.backend.jobs({ ...filter, end: ZONES_OF_MAX });
-  // Now it is later than when the pause was read.
+  // Parse again, so that all zones are compared at the same `nowMs`.
   const untilMs = readUntil(until, nowMs, taken);
   const zones = [...new Set(items.map(({ zone }) => zone))];
   const other = zones.find((zone) => readUntil(until, nowMs, clockIn(context, zone).zone) !== untilMs);
@@ -113,7 +113,7 @@ async function takeJob(context: ApiContext, call: Call): Promise<Answer> {
   const untilMs = release === 'true' ? null : readToCome('until', until, clock);
   if ((untilMs ?? 0) > clock.nowMs + TAKEN_MS_MAX)
     throw fault('until', until, `${UNTIL}, at most a week ahead`, 'is not allowed');
-  // The time that a repeat comes to is another one.
+  // Hash the query, since a relative `until` resolves differently on a retry.
   const intent = { type: 'take-job', name: call.name, untilMs } as const;
   const { job } = done(await submit(context, call, intent, { body: JSON.stringify(call.query) }), 'job');
   return changed(context, call, job);
@@ -133,14 +133,14 @@ async function setPause(context: ApiContext, call: Call, change: PauseChange): P
 }
 
 interface Submitting {
-  /** What was asked for beside operation and job, for a repeat must ask for the same. */
+  /** Request data beyond the operation and job. It is hashed, and a retry with the same request ID must match. */
   readonly body?: Uint8Array | string;
   readonly waitMs?: number | undefined;
   /** See `Submission`. */
   readonly again?: string | undefined;
 }
 
-/** Throws where the call failed. */
+/** Submits an intent and returns its result once it has been applied. Throws if the submission failed. */
 export async function submit(
   context: ApiContext,
   call: Call,
@@ -160,7 +160,7 @@ export async function submit(
   return result;
 }
 
-/** Throws what was refused. */
+/** Narrows a result to the expected type. Throws if the state machine refused the intent. */
 export function done<Type extends Result['type']>(result: Submitted, type: Type) {
   if (result.type === 'refused') throw new RefusalError(result.code, result.message);
   assert(result.type === type, `a result of another kind: ${result.type}`);
@@ -178,7 +178,7 @@ export function jobPath(name: string): string {
   return `/v1/jobs/${encodeURIComponent(name)}`;
 }
 
-/** The answer is the member, with what still runs there. */
+/** Returns the member with its running executions. */
 async function setDrained(context: ApiContext, call: Call, type: 'drain-node' | 'undrain-node'): Promise<Answer> {
   const { backend } = context;
   if (call.name === '') throw new CodedError('invalid', 'name is missing: say which node, as members lists them');
@@ -200,7 +200,7 @@ async function setLimit(context: ApiContext, call: Call, change: Omit<LimitChang
   const { units, rate } = change;
   if (rate !== undefined || units === undefined) await mustBeKnownToAll(context, "'rate'", 9);
   const intent = { type: 'set-limit', name: call.name, ...change } as const;
-  // As it always was without a rate.
+  // Without a rate, the hash input stays as in older builds.
   const body = JSON.stringify(rate === undefined ? units : [units, rate]);
   const { limits } = done(await submit(context, call, intent, { body }), 'limits');
   return answerLimits(limits);
@@ -215,7 +215,7 @@ function answerLimits(limits: readonly SharedLimit[], headers: Answer['headers']
   return { status: 200, headers, body: sorted.map(writeLimit) };
 }
 
-/** Without a name and a label it must be said that all jobs are meant. */
+/** Requires exactly one of a job name, a label and `all=true`. */
 function readPauseQuery({ name, query }: Pick<Call, 'name' | 'query'>) {
   const { reason = '', until = '', all } = readFields(OPERATIONS.pause.query, query);
   const labels = Object.entries(readMetadata(query));
@@ -237,7 +237,7 @@ const REASON_MAX = 500;
 
 const KNOWN = Object.keys({ ...OPERATIONS.pause.query, ...QUERY_EVERYWHERE });
 
-/** Throws for an end that is not read where it stands: the pause would last for ever. Other operations ignore unknown fields with a warning. */
+/** Rejects a misspelt or misplaced `until`. Ignoring it, as other operations would, makes the pause indefinite. */
 function mustReadEnd({ query, body }: Pick<Call, 'query' | 'body'>): void {
   for (const [name, value] of Object.entries(query)) {
     if (KNOWN.includes(name.replace(/\[.*$/s, ''))) continue;
@@ -249,7 +249,7 @@ function mustReadEnd({ query, body }: Pick<Call, 'query' | 'body'>): void {
       nearest === undefined ? 'is not a field of a pause' : `did you mean ${nearest}?`,
     );
   }
-  // Over NATS these are the fields above.
+  // Over NATS, these are the query fields checked above.
   const sent = body.byteLength === 0 ? null : jsonOf({ body });
   for (const [name, value] of isJsonMap(sent) ? Object.entries(sent) : [])
     if (!Object.hasOwn(query, name) && nearestName(name, KNOWN) === 'until')

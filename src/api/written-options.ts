@@ -1,11 +1,11 @@
-/** Options of an executor that are passed on to it as the client wrote them, though JavaScript would write them in another way. */
+/** Preserves executor options as the client wrote them, where parsing and re-serialising would change them. */
 import { compactJson, membersOf, partsOf } from '../base/json-parts.ts';
 import type { ParsedText } from '../base/text.ts';
 import { isJsonMap, type Json, type JsonMap } from '../jobs/field-kinds.ts';
 import { inputText, WRITTEN_INPUT, withInput } from '../jobs/written-input.ts';
 import { type JsonOut, WrittenJson } from './json-text.ts';
 
-/** `text`: what the document was read from; asked for only if it can make a difference. */
+/** `text` returns the document's source, and is called only when needed. */
 export function withWrittenOptions(document: Json, text: () => string): Json {
   if (!isJsonMap(document)) return document;
   const fields = Object.entries(document).map(([name, value]) => {
@@ -16,7 +16,7 @@ export function withWrittenOptions(document: Json, text: () => string): Json {
   return Object.fromEntries(fields);
 }
 
-/** As clients see them: the input in its own text. */
+/** The options for a response, with `input` in its original text. */
 export function writeOptions(config: JsonMap): Readonly<Record<string, JsonOut>> {
   const { [WRITTEN_INPUT]: written, ...options } = config;
   const { input } = options;
@@ -24,7 +24,7 @@ export function writeOptions(config: JsonMap): Readonly<Record<string, JsonOut>>
   return { ...options, input: new WrittenJson(inputText(input, written)) };
 }
 
-/** The documents of a text as `parseJsonTexts` gives them: one, or a list. */
+/** Takes a result of `parseJsonTexts`: one document or a list. */
 export function withWrittenTexts({ value, text }: ParsedText): unknown {
   if (!Array.isArray(value)) return withWrittenOptions(value as Json, () => text);
   let items: readonly string[] | undefined;
@@ -46,7 +46,7 @@ function withTexts(config: JsonMap, texts: ReadonlyMap<string, string>): JsonMap
   return read;
 }
 
-/** All other options become texts, and 1.10 is no 1.1. But for a whole number, such as an `expectCode` of 200.0, its digits suffice. */
+/** Other options become strings, where 1.10 differs from 1.1. Integers are normalised: `expectCode` 200.0 is 200. */
 function asWritten(value: Json, text: string): Json {
   if (typeof value === 'number') return Number.isSafeInteger(value) ? value : compactJson(text);
   if (!isJsonMap(value) || !Object.values(value).some((own) => typeof own === 'number')) return value;

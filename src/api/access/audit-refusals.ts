@@ -1,6 +1,6 @@
 /**
- * Brings refusals of known tokens into the record of who did what. Each server sends one entry at a time, with all refusals that have
- * come meanwhile; in a minute with many of them only their number goes on, and not at once.
+ * Writes denied requests with known tokens to the audit log. Each server has one batch in flight at a time. Denials
+ * beyond a per-minute limit are only counted, and the count is sent later.
  */
 import type { Clock } from '../../base/time.ts';
 import { REFUSALS_PER_MINUTE } from '../../scheduler/state/audit.ts';
@@ -12,7 +12,7 @@ const MINUTE_MS = 60_000;
 const SUM_EVERY_MS = 10_000;
 const AGAIN_MS = 5_000;
 const ABOUT_MAX = 255;
-/** Whoever reads the record sees it then. */
+/** The feature level that added the audit log. */
 const LEVEL = 8;
 
 interface Options {
@@ -25,7 +25,7 @@ export class RefusalNotes {
   readonly #options: Options;
   #notes: Note[] = [];
   #more = 0;
-  /** The minute in which refusals are counted here. */
+  /** End of the current one-minute window. */
   #untilMs = 0;
   #noted = 0;
   #isBusy = false;
@@ -39,7 +39,7 @@ export class RefusalNotes {
     if (backend.facts().level < LEVEL) return;
     const nowMs = clock.monotonic();
     if (nowMs >= this.#untilMs) [this.#untilMs, this.#noted] = [nowMs + MINUTE_MS, 0];
-    // While there is no leader they wait here, and one entry must hold them.
+    // Without a leader, denials accumulate here, and they must fit in one log entry.
     const isOne = this.#noted < REFUSALS_PER_MINUTE && this.#notes.length < REFUSALS_PER_MINUTE;
     this.#noted += 1;
     if (isOne) this.#notes.push({ operation, about: about.slice(0, ABOUT_MAX), by, isRefused: true });
@@ -57,7 +57,7 @@ export class RefusalNotes {
     });
   }
 
-  /** Under one request id, so that a repeat notes nothing twice. */
+  /** Retries with the same request ID, so nothing is recorded twice. */
   async #send(notes: readonly Note[], requestId: string): Promise<void> {
     const { backend, clock } = this.#options;
     const submission = { requestId, bodyHash: '', intent: { type: 'note', notes } } as const;

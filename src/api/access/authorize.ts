@@ -1,7 +1,7 @@
 /**
- * Whether a caller may do what is asked for: one check for both doors, before the code of the operation.
+ * Authorization for both transports, checked before the handler runs.
  *
- *   token ─► role of the row ─► roles of its fields ─► a context that shows only the jobs that the token is for ─► the operation
+ *   token ─► operation's role ─► roles of its fields ─► context restricted to the token's scope ─► handler
  */
 import { CodedError } from '../../base/errors.ts';
 import { isAtLeast, type Role } from '../../jobs/role.ts';
@@ -29,7 +29,7 @@ export interface Admitted {
   readonly call: Call;
 }
 
-/** The call with what its caller may do, and what it may see. Throws `unauthorized` or `forbidden`. */
+/** Returns the request with the caller's permissions, and a scoped context. Throws `unauthorized` or `forbidden`. */
 export async function admit(context: ApiContext, door: Door, operation: Operation, given: Call): Promise<Admitted> {
   if (operation.isOpen === true) return { context, call: { ...given, rights: { role: operation.role } } };
   const rights = given.rights ?? (await rightsOf(context, door, given));
@@ -52,7 +52,7 @@ export async function admit(context: ApiContext, door: Door, operation: Operatio
   const { messages } = context;
   const backend = limitedBackend(context.backend, limits, forbid);
   const judging = { backend, limits, refuse: forbid };
-  // Whoever may put nothing can still see what others would change.
+  // A caller who cannot put jobs may still preview changes that others would make.
   const isPutting = isAtLeast(rights.role, OPERATIONS.put.role);
   return {
     call,
@@ -77,7 +77,7 @@ async function rightsOf({ access, clock }: ApiContext, door: Door, { authorizati
   throw new CodedError('unauthorized', found.advice);
 }
 
-/** Names the highest role that any part of the call needs: with a lower one the next try would be refused again. */
+/** Reports the highest role that any part of the request needs, so that a retry with that role succeeds. */
 function lackOf(rights: Rights, operation: Operation, { query, body }: Call): CodedError | null {
   const { name, role, fields = {}, roleWithout = {} } = operation;
   const needs = [{ what: `'${name}'`, least: role }];
@@ -92,7 +92,7 @@ function lackOf(rights: Rights, operation: Operation, { query, body }: Call): Co
   return isAtLeast(rights.role, least) ? null : tooLow(rights, what, least);
 }
 
-/** `what`: such as `'put'`. */
+/** `what` names the action, such as `'put'`. */
 export function tooLow(rights: Rights, what: string, role: Role): CodedError {
   const limits = rights.token?.value.limits;
   const only = limits === undefined ? '' : `, for ${limitWords(limits)}`;
@@ -109,7 +109,7 @@ function callerOf({ token, hasToken }: Rights): string {
   return hasToken === true ? 'the token of --api-token-file' : 'a call without a token';
 }
 
-/** Events end soon after their token: each answer shows a sign of life every few seconds. */
+/** Ends streams and downloads once the token is invalid. Heartbeats ensure a check every few seconds. */
 export function whileValid(context: ApiContext, { rights }: Call, answer: Answer): Answer {
   const { events, file } = answer;
   const token = rights?.token;

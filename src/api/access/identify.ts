@@ -1,4 +1,4 @@
-/** Whom a call comes from, by the token that it brings, and so what it may do. The same for both doors. */
+/** Authentication for both transports: maps a request's token to the caller's permissions. */
 import type { Caller } from '../../jobs/caller.ts';
 import { writeInstant } from '../../jobs/instant.ts';
 import type { Role } from '../../jobs/role.ts';
@@ -7,28 +7,28 @@ import type { Token, Tokens } from './tokens.ts';
 
 export interface Rights {
   readonly role: Role;
-  /** The caller brought the token of `--api-token-file`, or the one that follows. */
+  /** The caller sent a valid token: either `token` or the one from `--api-token-file`. */
   readonly hasToken?: true;
   readonly token?: Token;
 }
 
-/** What a door asks for. */
+/** A transport's authentication requirements. */
 export interface Lock {
-  /** As it is now: it may be renewed. Null: there is no file. */
+  /** Returns the current token, which can be rotated. Null if there is no token file. */
   readonly apiToken: (() => string) | null;
-  /** Null: the node keeps no state. */
+  /** Null if the node has no replicated state. */
   readonly tokens: Pick<Tokens, 'find'> | null;
-  /** Of calls without a token; null: they are refused. */
+  /** The role of requests without a token; null denies them. */
   readonly openTo: Role | null;
 }
 
-/** `reason`: for the log. `advice`: for the client. */
+/** `reason` is for the log, `advice` for the client. */
 export interface Stranger {
   readonly reason: string;
   readonly advice: string;
 }
 
-/** Throws if nobody can say now whether there is such a token. */
+/** Throws if the token is unknown here and no leader can confirm that. */
 export async function identify(
   { apiToken, tokens, openTo }: Lock,
   authorization: string | undefined,
@@ -42,7 +42,7 @@ export async function identify(
     if (token === undefined) return UNKNOWN;
     return hasExpired(token, nowMs) ? expired(token) : { role: token.value.role, hasToken: true, token };
   }
-  // Clients may bring a token to a door that asks for none.
+  // A transport that requires no token ignores a foreign one.
   if (openTo !== null) return { role: openTo };
   return given === undefined ? NONE : OTHER;
 }
@@ -51,7 +51,7 @@ export function hasExpired({ value: { expiresMs } }: Token, nowMs: number): bool
   return expiresMs !== undefined && expiresMs <= nowMs;
 }
 
-/** The caller with its token. */
+/** Adds the token to the caller's identity. */
 export function withToken(by: Caller, { hasToken, token }: Rights): Caller {
   if (hasToken === undefined) return by;
   return { ...by, hasToken, ...(token === undefined ? {} : { token: token.name }) };

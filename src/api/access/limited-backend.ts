@@ -1,7 +1,6 @@
 /**
- * The cluster as a token with limits sees it: lists hold its jobs alone, and reads and changes of other jobs are refused. All code of
- * operations works on it as on the whole cluster, so none can forget a limit, and a new method of the backend has to say here what it
- * shows.
+ * Wraps the backend for a scoped token: lists contain only its jobs, and reads and writes of other jobs are denied.
+ * Handlers use it like the full backend, so none can forget a check, and every new backend method must be handled here.
  */
 import type { CodedError } from '../../base/errors.ts';
 import { jobsOfWorker, nameableExecutors, workFor } from '../../jobs/node-executors.ts';
@@ -24,7 +23,7 @@ export function limitedBackend(
   const mustBeOwn = (job: JobMark): void => {
     if (!own.fits(job)) throw refuse(`job ${job.name}`);
   };
-  /** Also for a name that no job has: whether there is one is nobody else's business. */
+  /** Checks the name even if no such job exists, so that the response does not reveal whether it does. */
   const mustBeNamed = (name: string): void => {
     if (limits.jobs?.some((pattern) => fitsPattern(name, pattern)) === false) throw refuse(`job ${name}`);
   };
@@ -34,7 +33,7 @@ export function limitedBackend(
     if (found !== undefined) mustBeOwn(found.job.job);
     return found;
   };
-  /** For what is found by an id, such as a run or a batch: the refusal must not tell the name of the job. */
+  /** For lookups by ID, such as runs and batches. The error must not reveal the job's name. */
   const mustBelong = (mark: JobMark, what: string): void => {
     if (!own.fits(mark)) throw refuse(`job *** (of ${what})`);
   };
@@ -45,7 +44,6 @@ export function limitedBackend(
       await job(name);
       return read(name, ...rest);
     };
-  /** Of things that are about a job. */
   const onlyOwn = async <Item>(items: readonly Item[], jobOf: (item: Item) => string): Promise<readonly Item[]> => {
     const names = await ownNames(whole, own.fits, [...new Set(items.map(jobOf))]);
     return items.filter((item) => names.has(jobOf(item)));
@@ -96,7 +94,7 @@ export function limitedBackend(
     listen: (listener) => listenToOwn(whole, limits, listener),
     async submit(submission, waitMs) {
       const { intent } = submission;
-      // What this server has may be older than the job that is to be changed.
+      // This server's copy of the job may be stale.
       await whole.catchUp();
       if (intent.type === 'put-jobs') return submitted(await putOwn(submission, intent.jobs));
       const allowed = await judged({ backend, limits, refuse }, intent);
@@ -109,7 +107,7 @@ export function limitedBackend(
     async audit(filter) {
       const page = await whole.audit(filter);
       const items = await onlyOwn(page.items, ({ about }) => about);
-      // A job may have been one of others before.
+      // An earlier version of the job may be outside the scope.
       return {
         ...page,
         items: items.filter(({ versions = [] }) => versions.every((version) => own.fits(version.job))),
@@ -124,7 +122,7 @@ export function limitedBackend(
       throw refuse('the whole cluster');
     },
     secrets: async () => (await whole.secrets()).filter(({ name }) => fitsSecret(limits, name)),
-    // Of others it is not said whether they are there.
+    // Do not reveal whether out-of-scope secrets exist.
     hasSecret: (name) => !fitsSecret(limits, name) || whole.hasSecret(name),
     tokens: async () => [],
     recordsIndex: () => 0,
@@ -142,7 +140,7 @@ export function limitedBackend(
     },
     async members() {
       const page = await whole.members();
-      // A worker has an executor for each of its jobs.
+      // A worker's executors include one per job, which would reveal job names.
       const names = await ownNames(whole, own.fits, [...new Set(page.items.flatMap(jobsOfWorker))]);
       const items = page.items.map((node) => {
         const jobs = jobsOfWorker(node).filter((name) => names.has(name));
@@ -150,10 +148,10 @@ export function limitedBackend(
       });
       return { ...page, items };
     },
-    // Who asks for these has read the run before.
+    // Handlers read the run first, which checks the scope.
     output: (execution, bytesMax, search) => whole.output(execution, bytesMax, search),
     outputPart: (node, wanted) => whole.outputPart(node, wanted),
-    // These say nothing of a job.
+    // These reveal nothing about jobs.
     settings: () => whole.settings(),
     storedLimits: () => whole.storedLimits(),
     limits: () => whole.limits(),
@@ -186,13 +184,13 @@ export function limitedBackend(
 
 const MESSAGES_MAX = 1_000;
 
-/** The job as it is, or as it was when it was deleted. Only its name is left once its versions are gone. */
+/** The current job, or its last version if it was deleted. Once the versions are pruned, only the name remains. */
 async function lastVersion(whole: Backend, name: string): Promise<JobMark> {
   const found = (await whole.job(name))?.job ?? (await whole.versions(name)).versions[0];
   return found?.job ?? { name, metadata: null, tags: null };
 }
 
-/** Those of the names that are of the token's jobs. Jobs that are no more are left out. */
+/** Filters the names to existing jobs in the token's scope. */
 async function ownNames(
   whole: Backend,
   isOwn: (job: JobMark) => boolean,
@@ -202,7 +200,7 @@ async function ownNames(
   return new Set(found.flatMap((one) => (one !== undefined && isOwn(one.job.job) ? [one.job.job.name] : [])));
 }
 
-/** Jobs are read one question after another; all that changes meanwhile is the next one. */
+/** Filters one batch of changes at a time; changes that arrive meanwhile form the next batch. */
 function listenToOwn(whole: Backend, limits: TokenLimits, listener: ChangeListener): () => void {
   let pending = NOTHING_CHANGED;
   let index = 0;
@@ -231,7 +229,7 @@ function listenToOwn(whole: Backend, limits: TokenLimits, listener: ChangeListen
 async function ownChanges(whole: Backend, limits: TokenLimits, jobs: Changes['jobs']): Promise<Changes['jobs']> {
   if (jobs === 'all') return jobs;
   const found = await Promise.all(jobs.map((name) => whole.job(name).catch(() => undefined)));
-  // Nobody can say any more whose job it was that is gone: whoever shows jobs loads them anew.
+  // A deleted job's scope is unknown, so make the client reload everything.
   if (found.includes(undefined)) return 'all';
   return found.flatMap((one) => (one !== undefined && fits(limits, one.job.job) ? [one.job.job.name] : []));
 }

@@ -1,6 +1,6 @@
 /**
- * Whether a token with limits may make a change. A job must be one of the token's before the change and after it, so that none is moved
- * out of reach of its owners, or into that of others.
+ * Authorizes writes by scoped tokens. A job must be in scope both before and after the change, so that it cannot be
+ * moved from one team's scope to another's.
  */
 import { type CodedError, unreachable } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
@@ -20,13 +20,13 @@ import { fits, fitsLabel, fitsNode, fitsSecret, mayRunAs } from './limits.ts';
 interface Judging {
   readonly backend: Backend;
   readonly limits: TokenLimits;
-  /** Such as `job x`; `why`: in place of what the token is for. */
+  /** `what` is the target, such as `job x`. `why` replaces the default description of the scope. */
   readonly refuse: (what: string, why?: string) => CodedError;
 }
 
 const SCOPE_LENGTH = 32;
 
-/** Gives the change as it may be made, or throws `forbidden`. */
+/** Returns the intent, possibly with added preconditions, or throws `forbidden`. */
 export async function judged<Wanted extends Intent>(judging: Judging, intent: Wanted): Promise<Wanted> {
   const { backend, limits, refuse } = judging;
   switch (intent.type) {
@@ -53,7 +53,7 @@ export async function judged<Wanted extends Intent>(judging: Judging, intent: Wa
       return intent;
     }
     case 'stop-run':
-      // Throws for a run of another job.
+      // Throws if the run is out of scope.
       await judging.backend.run(intent.run);
       return intent;
     case 'drain-node':
@@ -88,7 +88,7 @@ export async function judged<Wanted extends Intent>(judging: Judging, intent: Wa
   }
 }
 
-/** As it is, the job runs as its owners have said, whoever begins it. */
+/** Only the overrides need checking: without them, the job runs as its owners defined it. */
 function judgeRun(judging: Judging, own: Job, change: RunChange = {}): void {
   const { limits, refuse } = judging;
   const { tags } = change;
@@ -97,11 +97,11 @@ function judgeRun(judging: Judging, own: Job, change: RunChange = {}): void {
   mustNameOwnSecrets(judging, job, secretsOfCaller(change));
   if (!changesCode(job, change)) return;
   if (!mayRunAs(limits, job)) throw refuse(`another command in job ${job.name}`, suWhy(limits));
-  // Another command can send the secrets of the job anywhere.
+  // A different command could leak the job's secrets.
   mustNameOwnSecrets(judging, job, secretsOfJob(withRunChange(job, change)));
 }
 
-/** Whether the caller decides what runs: by a command, or by variables other than valid values for the job's inputs. */
+/** Whether the overrides control what runs: a command, or environment variables other than valid job inputs. */
 function changesCode({ inputs }: Job, { executorConfig }: RunChange): boolean {
   const { command, env = '' } = executorConfig ?? {};
   const variables = readVariables(String(env));
@@ -110,7 +110,7 @@ function changesCode({ inputs }: Job, { executorConfig }: RunChange): boolean {
   return Object.entries(variables).some(([name, value]) => valid[name] !== value);
 }
 
-/** Each job of a list by itself: `left` may be put, and of the others it is said why not. */
+/** Authorizes each job separately. Returns the allowed jobs in `left`, and the refusals by index. */
 export async function judgedList(judging: Judging, jobs: readonly WantedJob[]) {
   const wanted = new Map(jobs.map(({ job }) => [job.name, fullJob(job)]));
   const refusals = new Map<number, JobResult>();
@@ -119,7 +119,7 @@ export async function judgedList(judging: Judging, jobs: readonly WantedJob[]) {
   for (const [place, one] of jobs.entries()) {
     try {
       const own = await judgedPut(judging, one, wanted);
-      // A later put of the same name finds the version of the one before.
+      // A later put of the same name must not expect the version that the earlier one replaces.
       left.push(names.has(one.job.name) ? one : own);
       names.add(one.job.name);
     } catch (error) {
@@ -131,7 +131,7 @@ export async function judgedList(judging: Judging, jobs: readonly WantedJob[]) {
   return { left, refusals };
 }
 
-/** `beside`: jobs of the same list, which may be the parent. */
+/** `beside` holds the other jobs of the same list, which may be parents. */
 async function judgedPut(
   judging: Judging,
   wanted: WantedJob,
@@ -150,14 +150,14 @@ async function judgedPut(
   for (const name of startsBy(job).parents.filter((parent) => !known.includes(parent))) {
     const parent = beside.get(name);
     if (parent !== undefined && !fits(limits, parent)) throw refuse(`job ${name} as a parent`);
-    // As it is stored: its own change may be refused.
+    // Check the stored parent too, since its own update may be denied.
     await backend.job(name);
   }
-  // If somebody else has changed the job since, it may be no longer one of the token's.
+  // Pin the version: a concurrent change could move the job out of scope.
   return { expectedIndex: stored?.modifiedIndex ?? null, ...wanted };
 }
 
-/** Throws for a job that is not one of the token's. */
+/** Throws if the job is out of scope. */
 async function ownJob({ backend }: Judging, name: string): Promise<JobView | undefined> {
   return (await backend.job(name))?.job;
 }

@@ -1,10 +1,10 @@
-/** Which jobs a token is for, and which nodes. */
+/** Token scopes: decides which jobs, nodes, secrets and users a token covers. */
 import type { Job } from '../../jobs/job.ts';
 import { parseTags, type Tags, tagsOfNode } from '../../jobs/placement.ts';
 import type { TokenLimits } from '../../scheduler/state/records.ts';
 import type { JobMark } from '../backend/list-jobs.ts';
 
-/** By name, labels, and the tags that it asks of its nodes. */
+/** Matches the job's name, labels and node tags. */
 export function fits({ jobs, labels = {}, nodes = {} }: TokenLimits, { name, metadata, tags }: JobMark): boolean {
   if (jobs !== undefined && !jobs.some((pattern) => fitsPattern(name, pattern))) return false;
   if (!hasAll(metadata, labels)) return false;
@@ -13,7 +13,7 @@ export function fits({ jobs, labels = {}, nodes = {} }: TokenLimits, { name, met
   return asked.type === 'tags' && hasAll(asked.conditions, nodes);
 }
 
-/** Each `*` stands for any text. In one pass, however many there are. */
+/** Glob match in which `*` matches any text. Runs in one pass, without backtracking. */
 export function fitsPattern(name: string, pattern: string): boolean {
   const [first = '', ...rest] = pattern.split('*');
   const last = rest.pop();
@@ -29,7 +29,7 @@ export function fitsPattern(name: string, pattern: string): boolean {
   return true;
 }
 
-/** Whom the job runs as; '': the user of the node. */
+/** Whether the token allows the job's `su` user. Running as the node's own user is always allowed. */
 export function mayRunAs(
   { su = [] }: TokenLimits,
   { executor, executorConfig }: Pick<Job, 'executor' | 'executorConfig'>,
@@ -38,17 +38,17 @@ export function mayRunAs(
   return user === '' || su.includes(user);
 }
 
-/** Secrets that its jobs may name. */
+/** Whether the token's jobs may use the secret. */
 export function fitsSecret({ secrets = [] }: TokenLimits, name: string): boolean {
   return secrets.some((pattern) => fitsPattern(name, pattern));
 }
 
-/** Nodes that a token may drain: those of its jobs alone, so it must be for some. */
+/** Whether the token may drain the node. This requires a `nodes` scope that the node matches. */
 export function fitsNode({ nodes }: TokenLimits, node: Parameters<typeof tagsOfNode>[0]): boolean {
   return nodes !== undefined && hasAll(tagsOfNode(node), nodes);
 }
 
-/** Whether a token is for each job with this label, also those that are put later. */
+/** Whether the scope covers every job with this label, including future ones. */
 export function fitsLabel(
   { jobs, labels = {}, nodes }: TokenLimits,
   [name, value]: readonly [string, string],
@@ -63,7 +63,7 @@ function hasAll(owned: Tags | null, wanted: Tags): boolean {
   );
 }
 
-/** Such as `jobs backup-*, with label team=db`. */
+/** Describes a scope, such as `jobs backup-* with label team=db`. */
 export function limitWords({ jobs, labels = {}, nodes = {} }: TokenLimits): string {
   const named = jobs === undefined ? 'jobs' : `jobs ${jobs.join(', ')}`;
   const pairs = (map: Tags): string =>

@@ -1,4 +1,4 @@
-/** Another team's job can depend on a job of a limited token. The token is not shown its name. */
+/** Hides out-of-scope dependent jobs from a scoped token: another team's job can depend on one of its jobs. */
 import type { JobView } from '../../scheduler/state/views.ts';
 import type { Failed, Submitted } from '../backend/backend.ts';
 
@@ -7,7 +7,7 @@ interface OwnChildren {
   readonly submitted: (result: Submitted | Failed) => Promise<Submitted | Failed>;
 }
 
-/** In the refusal to delete a parent. */
+/** Matches the child's name in the error for deleting a parent. */
 const CHILD = /(?<=is the parent of )'([^']*)'/;
 
 /** `ownNames` returns those of the names that belong to the token's jobs. */

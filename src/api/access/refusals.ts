@@ -1,4 +1,4 @@
-/** Calls with a known token that were refused: counted, and logged at most so often. */
+/** Counts denied requests with known tokens, and logs them at a limited rate. */
 import { rateLimited } from '../../base/rate-limited.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
 import type { Clock } from '../../base/time.ts';
@@ -7,7 +7,7 @@ import { type Caller, callerText } from '../../jobs/caller.ts';
 export interface Refusal {
   readonly by: Caller;
   readonly operation: string;
-  /** The name or id in the call; may be empty. */
+  /** The name or ID in the request; may be empty. */
   readonly about: string;
 }
 

@@ -1,4 +1,4 @@
-/** A token is checked when a request arrives. Requests that wait, streams and downloads must also end when it is revoked or expires. */
+/** Ends waits, streams and downloads when their token is revoked or expires after the request was admitted. */
 import { CodedError } from '../../base/errors.ts';
 import type { Timer } from '../../base/time.ts';
 import type { ApiContext } from '../call.ts';
@@ -23,7 +23,7 @@ export async function unlessRevoked<Value>(context: Checking, token: Token, wait
   });
   try {
     const value = await Promise.race([waiting, ended]);
-    // The result may be ahead of the notification.
+    // The result may arrive before the revocation notice.
     if (await isValid(context, token)) return value;
     throw unauthorized(context, token);
   } finally {
@@ -32,7 +32,7 @@ export async function unlessRevoked<Value>(context: Checking, token: Token, wait
   }
 }
 
-/** A download fails at its next chunk, so that no part of it passes for the whole. */
+/** Fails the download at its next chunk, so that a partial file is not mistaken for a complete one. */
 export async function* checkedChunks(
   context: Checking,
   token: Token,

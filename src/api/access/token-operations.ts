@@ -1,4 +1,4 @@
-/** Tokens of clients, and what whoever asks may do. */
+/** Handlers for `whoami` and for listing, creating and revoking tokens. */
 import { CodedError, type Fault } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { nearestName } from '../../base/nearest-name.ts';
@@ -49,7 +49,7 @@ async function createToken(context: ApiContext, call: Call): Promise<Answer> {
   await setToken(context, call, { name, value: { hash, ...wish }, isNew: true }, hash).catch((error: unknown) => {
     if (!(error instanceof CodedError && (error.code === 'request-id-reused' || error.code === 'conflict')))
       throw error;
-    // Also after a first try whose answer was lost, and the token with it.
+    // This also covers a retry whose first response, with the token in it, was lost.
     const advice = `revoke it, or choose another name: carillon token revoke ${name}`;
     throw new CodedError('conflict', `there is a token '${name}' already, which is shown once only: ${advice}`);
   });
@@ -81,7 +81,7 @@ function writeRights({ role, limits = {}, expiresMs }: Records['token']) {
   return { role, ...limits, expires_at: writeInstantOrNull(expiresMs ?? null) };
 }
 
-/** Doors of this server that ask for no token, which whoever makes tokens may take for closed. */
+/** Warns about transports that require no token, which the token's creator may assume are protected. */
 function openDoors({ apiToken, natsRole }: Access): readonly string[] {
   const http =
     'calls over HTTP without a token still have all rights on this server: to ask for one, start each server with --api-token-file';
@@ -90,7 +90,7 @@ function openDoors({ apiToken, natsRole }: Access): readonly string[] {
 }
 
 const { fields: FIELDS } = OPERATIONS['token-create'];
-/** Over NATS these stand beside the fields. */
+/** Other fields that the body can contain over NATS. */
 const BESIDE = ['name', 'id', ...Object.keys(QUERY_EVERYWHERE)];
 const LIST_MAX = 100;
 const TEXT_MAX = 255;
@@ -100,7 +100,7 @@ const EXPIRES = 'a time to come, such as 90d, 12h or 2027-12-24T18:00:00Z';
 
 type Fail = (field: string, value: Json, allowed: string, message?: string) => void;
 
-/** A slip of the pen must not make a token that may do more. Throws `invalid` with all faults. */
+/** Rejects unknown fields, so that a typo cannot widen a token. Throws `invalid` with all validation errors. */
 function readTokenWish(body: Uint8Array, clock: WallClock): Omit<Records['token'], 'hash'> {
   const sent = body.byteLength === 0 ? {} : parseJson(body);
   if (sent === null || typeof sent !== 'object' || Array.isArray(sent))
@@ -153,7 +153,7 @@ function readLimits(given: Readonly<Record<string, Json>>, fail: Fail): TokenLim
   return Object.keys(limits).length === 0 ? undefined : limits;
 }
 
-/** As a list, or as one text with commas. */
+/** Accepts a list or a comma-separated string. */
 function readList(field: string, given: Json, form: RegExp, allowed: string, fail: Fail): readonly string[] {
   const items = typeof given === 'string' ? given.split(',') : Array.isArray(given) ? (given as readonly Json[]) : [];
   const texts = items.map((item) => (typeof item === 'string' ? item.trim() : ''));
@@ -171,7 +171,7 @@ function readPairs(field: string, given: Json, fail: Fail): Readonly<Record<stri
   return {};
 }
 
-/** A count would say how many nodes, and not which. */
+/** Tag counts are rejected: they say how many nodes, not which. */
 function readNodes(given: Json, fail: Fail): Readonly<Record<string, string>> {
   const tags = readPairs('nodes', given, fail);
   const parsed = parseTags(tags);

@@ -1,4 +1,4 @@
-/** How a token looks: `carillon_` and 32 random bytes in hex, so that scanners of code recognise one that was committed. */
+/** The token format: `carillon_` and 32 random bytes in hex. The prefix lets secret scanners spot a leaked token. */
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import { sha256Hex } from '../../base/hash.ts';
 
@@ -8,17 +8,17 @@ export function makeToken(): string {
   return `carillon_${randomBytes(32).toString('hex')}`;
 }
 
-/** Null: the text is no token of the state. */
+/** Returns null if the text is not in the token format. */
 export function hashOfToken(text: string | undefined): string | null {
   return text !== undefined && FORM.test(text) ? sha256Hex(text) : null;
 }
 
-/** The token in the header `Authorization`; undefined: it has none. */
+/** Extracts the bearer token from an `Authorization` header. */
 export function bearerToken(authorization: string | undefined): string | undefined {
   return /^Bearer +(\S+) *$/i.exec(authorization ?? '')?.[1];
 }
 
-/** Takes equally long whatever was given: digests are compared, which all have one length. */
+/** Constant-time comparison. Hashing first makes the lengths equal. */
 export function isSameToken(left: string, right: string): boolean {
   return timingSafeEqual(digestOf(left), digestOf(right));
 }

@@ -1,6 +1,6 @@
 /**
- * The tokens of the state by their hashes, in memory. They are read again after a change of any record, so a call costs no look at
- * the disk, and a server at which nobody brings a token reads none.
+ * An in-memory cache of tokens by hash, so that requests need no disk read. It is loaded on first use and reloaded
+ * after any record changes.
  */
 import type { RecordRow } from '../../scheduler/state/records.ts';
 import type { Backend } from '../backend/backend.ts';
@@ -11,7 +11,7 @@ type Source = Pick<Backend, 'tokens' | 'recordsIndex' | 'listen' | 'catchUp'>;
 export class Tokens {
   readonly #backend: Source;
   #byHash: ReadonlyMap<string, Token> = new Map();
-  /** Of the last change of a record that these tokens have, or an earlier one. */
+  /** A lower bound on the record index that the cache reflects. */
   #index = 0;
   #isListening = false;
   #isStale = true;
@@ -25,7 +25,7 @@ export class Tokens {
     this.#backend = backend;
   }
 
-  /** A token that another server has just made is found too. Throws if nobody can say whether there is one. */
+  /** On a miss, catches up with the leader to find a token just created elsewhere. Throws if that fails. */
   async find(hash: string): Promise<Token | undefined> {
     const known = await this.look(hash);
     if (known !== undefined) return known;
@@ -34,7 +34,7 @@ export class Tokens {
     return this.look(hash);
   }
 
-  /** One question at a time, however many bring a token that nobody knows. The one that is under way may have begun too early. */
+  /** Coalesces catch-ups. Callers wait for the next one, since the one in flight may have started too early. */
   #newest(): Promise<void> {
     this.#next ??= this.#asking.then(() => {
       this.#next = null;
@@ -45,7 +45,7 @@ export class Tokens {
     return this.#next;
   }
 
-  /** As far as this server knows. */
+  /** Looks only at this server's state. */
   async look(hash: string): Promise<Token | undefined> {
     if (this.#isStale) await this.#read();
     return this.#byHash.get(hash);
@@ -64,7 +64,7 @@ export class Tokens {
     if (this.#watchers.size > 0) this.#read().catch(() => {});
   }
 
-  /** After a change by this server, whose client may rely on it at once. */
+  /** Reloads after a write through this server, so that its client sees the change immediately. */
   async renew(): Promise<void> {
     this.#isStale = true;
     await this.#read();
@@ -73,15 +73,15 @@ export class Tokens {
   async #read(): Promise<void> {
     if (!this.#isListening) {
       this.#isListening = true;
-      // As long as the node runs.
+      // Stays subscribed for the lifetime of the node.
       this.#backend.listen(({ jobs, nodes, cluster }) => {
-        // Another state may have taken the place of this one, and be readable a moment later.
+        // A snapshot may have replaced the state, which becomes readable only a moment later.
         const isOther = jobs === 'all' && nodes && cluster;
         if (isOther || (cluster && this.#backend.recordsIndex() !== this.#index)) this.#isStale = true;
         if (this.#isStale) this.#readForWatchers();
       });
     }
-    // A reading that is under way may have missed the change.
+    // A read in flight may have missed the change.
     while (this.#isStale) {
       if (this.#reading !== null) await this.#reading;
       else await this.#readOnce();

@@ -11,7 +11,7 @@ import type { DiskReader } from './disk-reader.ts';
 const READ_MS = 5_000;
 const FOLLOW_MS = 5;
 
-/** Waits until the disk has all that this server has applied, and gives its index. Throws if the disk does not follow in time. */
+/** Waits until everything this server has applied is on disk, and returns that index. Throws on timeout. */
 export async function awaitStored(
   state: ActorRef<StateMessage, StoredAnswer>,
   reader: DiskReader,
@@ -20,12 +20,12 @@ export async function awaitStored(
 ): Promise<number> {
   const outcome = await askPromise(state, { type: 'await-stored', isLinearizable }, READ_MS);
   if (outcome.type === 'answer') return awaitReplaced(reader, clock, indexOf(outcome.answer));
-  // The disk may have less than this server has answered already.
+  // Reading the disk now could return older data than this server has already served.
   const { code, message } = outcome;
   throw new CodedError(code, `the disk does not have yet what this server has applied: try again (${message})`);
 }
 
-/** A job as this server has it, or as all that was acknowledged anywhere has left it. Nothing is written to disk for it. */
+/** Reads a job from the state machine without waiting for a flush. A linearizable read sees all acknowledged writes. */
 export async function readJob(
   state: ActorRef<StateMessage, StoredAnswer>,
   name: string,
@@ -37,8 +37,8 @@ export async function readJob(
 }
 
 /**
- * The reader follows a moment after a snapshot has replaced the state. Until then it shows the state before, and on a server that has
- * lost its disk an empty one. A server without a state does not answer that there is nothing either.
+ * After a snapshot replaces the state, the reader briefly still shows the old state, which may be empty. Also waits on
+ * a server that has no state yet, rather than report that nothing exists.
  */
 async function awaitReplaced(reader: DiskReader, clock: Clock, index: number): Promise<number> {
   const least = Math.max(1, index);

@@ -1,7 +1,6 @@
 /**
- * What the doors (HTTP, NATS) need of a server, as one port, so that they can be tested without one. `server-backend.ts`
- * is the real one; all times are ms, all failures values. What a read is asked and what it answers is described where it reads the
- * rows, such as in `list-runs.ts`.
+ * The interface between the API handlers and a server, which lets them be tested without one. `server-backend.ts`
+ * implements it. Times are in ms. Filter and result types are declared with their queries, as in `list-runs.ts`.
  */
 
 import type { BackupItem } from '../../backup/backup-format.ts';
@@ -40,9 +39,9 @@ export type Failed = {
   readonly message: string;
 };
 
-/** What became of a submission; with a run that was waited for, how that ended. */
+/** The result of a submission, with the finished run if the caller waited for it. */
 export type Submitted = Result & {
-  /** Null: nobody knows the run any more, its job was deleted. Absent: the wait was over first, or there was none. */
+  /** Null if the run's job was deleted. Absent if the wait timed out or there was none. */
   readonly finished?: FinishedRun | null;
 };
 
@@ -52,137 +51,134 @@ export interface HealthView {
   readonly term: number;
   readonly appliedIndex: number;
   readonly commitIndex: number;
-  /** Named checks for `/readyz?verbose`; ready when all are ok. */
+  /** The server is ready when all checks pass. */
   readonly checks: readonly Check[];
 }
 
-/** How an output is looked for that this server does not have. */
+/** How to search for output that this server does not have. */
 export interface OutputSearch {
-  /** On other servers, for so long; 0: not at all. */
+  /** How long to query other servers; 0 disables the search. */
   readonly forMs: number;
-  /** It may still arrive from its node within this time. */
+  /** How long to wait for the output to arrive from its node. */
   readonly waitMs: number;
 }
 
 export interface KnownServer {
   readonly node: string;
-  /** '' where this server does not know it. */
+  /** '' if unknown. */
   readonly name: string;
-  /** Of one that waits: the highest feature level that its build knows; absent: 1. */
+  /** For a waiting server, the highest feature level that its build supports. Defaults to 1. */
   readonly knownLevel?: number;
 }
 
 export interface KnownServers {
-  /** Of the cluster, by its configuration. */
+  /** Members of the Raft configuration. */
   readonly known: readonly KnownServer[];
-  /** They run with an empty directory under the cluster's name, and belong to none. */
+  /** Servers with an empty data directory and this cluster's name, waiting to be added. */
   readonly waiting: readonly KnownServer[];
-  /** Of the cluster. */
   readonly level: ClusterLevel;
 }
 
-/** The applied index that the answer shows. */
+/** The applied log index that a result reflects. */
 export interface Indexed {
   readonly index: number;
 }
 
 export interface FoundRun extends FinishedRun, Indexed {
-  /** Between two attempts, when the next one may begin. */
+  /** Between attempts, the earliest time of the retry. */
   readonly nextTryMs?: number | null;
 }
 
 export interface Backend {
-  /** How jobs read their schedules, by the calendars that this server has. */
+  /** Evaluates job schedules with this server's calendars. */
   readonly schedules: Schedules;
   /**
-   * Proposes, waits for the own apply. With no leader it waits up to 4.5 s, then fails with `no-leader`.
-   * With `waitMs` it also waits for the end of a run that it started.
+   * Proposes the submission and waits until this server has applied it. Without a leader, waits up to 4.5 s and then
+   * fails with `no-leader`. With `waitMs`, also waits for the started run to finish.
    */
   submit(submission: Submission, waitMs?: number): Promise<Submitted | Failed>;
-  // Reads wait until the disk has what this server had applied when they arrived.
+  // Reads first wait until everything applied before they arrived is on disk.
   job(name: string): Promise<{ readonly job: JobView; readonly index: number } | undefined>;
-  /** For those who begin runs of it, in haste: it waits for no disk. `isNewest`: sees every write that was acknowledged before. */
+  /** Fast path for starting runs, which waits for no flush. `isNewest` makes the read linearizable. */
   jobToRun(name: string, isNewest: boolean): Promise<Pick<JobView, 'job' | 'zone'> | undefined>;
   jobs(filter: JobFilter): Promise<Page<JobView> & Indexed>;
   run(run: string): Promise<FoundRun | undefined>;
   batch(id: string): Promise<BatchRow | undefined>;
-  /** The run at its end, also if it is dropped with it. Undefined: it is not known, or has not ended within `waitMs`. */
+  /** Waits for the run to finish, even if it is pruned at once. Undefined if it is unknown or the wait times out. */
   untilEnded(run: string, waitMs: number): Promise<(FoundRun & { readonly job: JobView }) | undefined>;
-  /** The page that `order` asks for; undefined for an unknown job. */
+  /** Undefined for an unknown job. */
   executions(job: string, order: ExecutionOrder): Promise<(Page<ExecutionView> & Indexed) | undefined>;
   execution(job: string, execution: string): Promise<(ExecutionView & Indexed) | undefined>;
-  /** The stored tail of the output, at most `bytesMax` from its end; undefined where it is not found in time. */
+  /** The last `bytesMax` bytes of the stored output, or undefined if it is not found in time. */
   output(execution: string, bytesMax: number, search: OutputSearch): Promise<Uint8Array | undefined>;
-  /** From the node that runs the execution; null: it does not run there, or the node does not answer. */
+  /** Reads live output from a node. Null if the execution is not there or the node does not respond. */
   outputPart(node: string, wanted: PartWanted): Promise<OutputPart | null>;
-  /** `unplanned`: runs of the same stretch that no nominal time has made, if it is folded. */
+  /** With `isFolding`, `unplanned` lists the unscheduled runs in the same range. */
   fires(
     job: string,
     range: FireRange,
   ): Promise<
     (Page<FireView> & { readonly next: string | null; readonly unplanned?: readonly RunView[] } & Indexed) | undefined
   >;
-  /** Nominal times that did not run, and that no backfill has made up for. */
+  /** Scheduled times that did not run and have not been backfilled. */
   missed(job: string, range: MissedRange): Promise<(MissedTimes & Indexed) | undefined>;
-  /** `atMs` null: the newest that has an outcome. */
+  /** If `atMs` is null, returns the latest scheduled time that has an outcome. */
   nominalTime(job: string, atMs: number | null): Promise<(NominalTime & Indexed) | undefined>;
   runs(job: string): Promise<(Page<RunView> & Indexed) | undefined>;
-  /** Of all jobs; undefined where the one that is asked for is unknown. */
+  /** Runs across jobs. Undefined if the filter names an unknown job. */
   allRuns(filter: RunFilter): Promise<(RunsPage & Indexed) | undefined>;
-  /** What went wrong, by job. */
   failures(filter: FailureFilter): Promise<FailuresPage & Indexed>;
-  /** Who did what. */
   audit(filter: AuditFilter): Promise<AuditPage & Indexed>;
-  /** Of a job that is there, or was deleted lately; the newest first. */
+  /** Versions of an existing or recently deleted job, newest first. */
   versions(job: string): Promise<{ readonly versions: readonly VersionView[] } & Indexed>;
   messages(filter: MessageFilter): Promise<MessagesPage & Indexed>;
-  /** Nominal times that start a run, in each step of a stretch of time. */
+  /** Counts the scheduled starts in each time step. */
   starts(range: StartsRange, nowMs: number): Promise<{ readonly counts: readonly number[] } & Indexed>;
-  /** Runs of all jobs that have ended, in each step of a stretch of time. */
+  /** Counts the finished runs in each time step. */
   ended(range: StartsRange): Promise<readonly EndedCount[]>;
   settings(): Promise<ClusterSettings>;
-  /** The index of the last change of a record, such as a token, that is on disk. */
+  /** The log index of the last record change (token, secret, calendar) on disk. */
   recordsIndex(): number;
-  /** Moves when a job with `nats_subjects` is put or deleted, as far as the disk has it; 0: there never was one. */
+  /** Advances when a put or delete of a job with `nats_subjects` reaches the disk; 0 if there never was one. */
   subjectsIndex(): number;
-  /** Subjects of NATS with the names of the jobs that their messages start. */
+  /** Maps each NATS subject to the jobs that it triggers. */
   subjects(): Promise<ReadonlyMap<string, readonly string[]>>;
-  /** Those of clients, by name. */
+  /** Sorted by name. */
   tokens(): Promise<readonly RecordRow<'token'>[]>;
   secrets(): Promise<readonly RecordRow<'secret'>[]>;
   calendars(): Promise<readonly RecordRow<'calendar'>[]>;
-  /** As far as the disk has it: for warnings. */
+  /** May be slightly stale; for warnings only. */
   hasSecret(name: string): boolean;
-  /** As far as the disk has them: for warnings. */
+  /** May be slightly stale; for warnings only. */
   storedLimits(): readonly SharedLimit[];
   limits(): Promise<{ readonly limits: readonly SharedLimit[] } & Indexed>;
-  /** Executions that are open now, oldest first as in Dkron. */
+  /** Active executions, oldest first as in Dkron. */
   busy(): Promise<Page<ExecutionView> & Indexed>;
   members(): Promise<Page<NodeView> & Indexed>;
   servers(): Promise<KnownServers>;
-  /** Carried out by the leader; answered once a change is committed. */
+  /** Executed by the leader. Resolves once the change is committed. */
   membership(request: MembershipRequest): Promise<MembershipAnswer>;
-  /** Reads after it see every write that was acknowledged before it, on any server. Throws `no-leader`, `overloaded`. */
+  /** Read barrier: later reads see every write acknowledged before it. Throws `no-leader` or `overloaded`. */
   catchUp(): Promise<void>;
-  /** Null if reads that start now are up to date; see `freshness.ts`. Throws where reads would be refused. */
+  /** Null if reads that start now are up to date; see `freshness.ts`. Throws if reads would be refused. */
   staleness(): Promise<Staleness | null>;
-  /** The state as this server has it, for a file. Throws `overloaded`. */
+  /** Streams this server's state for a backup file. Throws `overloaded`. */
   backup(wanted: BackupWanted): Promise<AsyncGenerator<readonly BackupItem[]>>;
-  /** Tells what has changed on disk, with the names of the jobs; first, that all has. Gives what ends it. */
+  /** Subscribes to changes on disk, by job name, starting with "all changed". Returns an unsubscribe function. */
   listen(listener: ChangeListener): () => void;
   health(): Promise<HealthView>;
-  /** Prometheus text of all threads of this node. */
+  /** Metrics of all threads of this node, in Prometheus text format. */
   metrics(): Promise<string>;
-  /** Of the cluster: its name, the settings that jobs fall back on, and its nodes for warnings. */
+  /** Cached cluster information: its name, job defaults, and nodes for warnings. */
   facts(): {
     readonly cluster: string;
     readonly defaultZone: string;
     readonly defaultTargets: number | 'all';
-    /** Live nodes that can execute; null where this server has not looked yet. */
+    /** Live nodes with slots; null until first loaded. */
     readonly nodes: readonly LiveNode[] | null;
-    /** Of all nodes that are known, those that are away included. */
+    /** Executors of all known nodes, including offline ones. */
     readonly executors: readonly string[];
-    /** The feature level, or a lower one that it had a moment ago. */
+    /** The feature level, which may lag slightly. */
     readonly level: number;
   };
 }

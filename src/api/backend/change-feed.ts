@@ -1,8 +1,7 @@
 /**
- * What a server hears of its own state while it goes on: how far it is, and what has changed.
- *
- * The feed tells listeners on this thread what has changed on disk. The state actor, perhaps on another thread, collects it only while
- * somebody listens. Each listener first hears that all has changed: from then on nothing is left out.
+ * Notifies listeners on this thread of state changes that have reached the disk. The state actor, which may be on
+ * another thread, collects changes only while there is a listener. Each listener first gets "all changed", and misses
+ * nothing after that.
  */
 
 import type { Actor } from '../../actors/actor.ts';
@@ -13,7 +12,7 @@ import { ALL_CHANGED, type Changes, isNothing, NOTHING_CHANGED } from '../../sch
 import type { ConfigurationMessage, Progress } from '../../scheduler/storage/state-actor.ts';
 import type { DiskReader } from './disk-reader.ts';
 
-/** `index`: the applied index that is on disk by now. */
+/** `index` is the applied index on disk. */
 export type ChangeListener = (changes: Changes, index: number) => void;
 
 export class ChangeFeed {
@@ -22,14 +21,14 @@ export class ChangeFeed {
   #leader = '';
   #index = 0;
 
-  /** `follow` has the state actor begin or stop to collect. */
+  /** `follow` turns the state actor's change collection on or off. */
   constructor(follow: (isOn: boolean) => void) {
     this.#follow = follow;
   }
 
-  /** Gives what ends it. */
+  /** Returns an unsubscribe function. */
   listen(listener: ChangeListener): () => void {
-    // A function of its own, so that one that listens twice is heard twice.
+    // Wrap the listener, so that subscribing the same function twice creates two subscriptions.
     const own: ChangeListener = (changes, index) => listener(changes, index);
     this.#listeners.add(own);
     if (this.#listeners.size === 1) this.#follow(true);
@@ -39,7 +38,7 @@ export class ChangeFeed {
     };
   }
 
-  /** All that is on disk up to the `storedIndex` of the newest progress has been told once its listeners are called. */
+  /** Once this returns, listeners have been notified of every change up to `storedIndex`. */
   hearProgress({ changes, leader, term, isReady, storedIndex }: Progress): void {
     this.#index = storedIndex;
     const newLeader = `${leader} ${term} ${isReady}`;
@@ -49,7 +48,7 @@ export class ChangeFeed {
     else if (changes !== undefined) this.#tell(changes);
   }
 
-  /** Other servers vote or learn. */
+  /** Called when the Raft configuration changes. */
   hearConfiguration(): void {
     this.#tell({ ...NOTHING_CHANGED, cluster: true });
   }
@@ -60,21 +59,20 @@ export class ChangeFeed {
   }
 }
 
-/** Hears how far this server is, and which jobs are gone: what the backend must know without asking. */
+/** Updates pushed to the backend, so that it can answer without querying other actors. */
 export type BackendMessage =
   | Progress
   | ConfigurationMessage
   | NatsProblemMessage
   | { readonly type: 'events'; readonly events: readonly StateEvent[] };
 
-/** Why a connection of the consensus thread has no NATS; null: it has one again. */
+/** Why a NATS connection of the consensus thread is down; `problem` is null once it has recovered. */
 export interface NatsProblemMessage {
   readonly type: 'nats-problem';
   readonly purpose: string;
   readonly problem: string | null;
 }
 
-/** Before anything was heard. */
 export const NO_PROGRESS: Progress = {
   type: 'progress',
   commitIndex: 0,
@@ -88,7 +86,7 @@ export const NO_PROGRESS: Progress = {
   storageName: 'state',
 };
 
-/** Each hears what it keeps a copy of, for answers that cannot wait; `onJobDeleted` lets go of what hangs on a job. */
+/** Dispatches each update to its listener. `onJobDeleted` releases whatever is held for the job. */
 export function createBackendActor(listeners: {
   readonly onProgress: (progress: Progress) => void;
   readonly onConfiguration: (message: ConfigurationMessage) => void;
@@ -106,11 +104,11 @@ export function createBackendActor(listeners: {
   });
 }
 
-/** Changes of more jobs name none: whoever shows so many loads them all anew. */
+/** Above this many changed jobs, an event says `all` and clients reload everything. */
 export const NAMED_JOBS_MAX = 200;
 const KEPT_MAX = 10_000;
 
-/** Puts names in place of uids in what has changed, once for all who listen; also that of a job that was deleted just now. */
+/** Translates job UIDs in changes to names, once for all listeners. Also knows the names of just-deleted jobs. */
 export class JobNames {
   readonly #reader: DiskReader;
   readonly #names = new Map<string, string>();
@@ -120,14 +118,14 @@ export class JobNames {
     this.#reader = reader;
   }
 
-  /** What is left of a job that has been gone for longer is left out. */
+  /** Omits jobs that were deleted too long ago for their names to be known. */
   named(changes: Changes): Changes {
     if (this.#newest?.changes !== changes)
       this.#newest = { changes, named: { ...changes, jobs: this.#namesOf(changes) } };
     return this.#newest.named;
   }
 
-  /** The oldest makes room. */
+  /** Evicts the oldest entry when full. */
   keep(uid: string, name: string): void {
     const [oldest] = this.#names.keys();
     if (this.#names.size >= KEPT_MAX && oldest !== undefined) this.#names.delete(oldest);

@@ -11,7 +11,7 @@ import type { DiskReader } from './disk-reader.ts';
 
 type Facts = ReturnType<Backend['facts']>;
 
-/** For checks and warnings at the door, so facts of a moment ago are good enough. */
+/** Caches cluster information for request validation and warnings, where slightly stale data is acceptable. */
 export class ClusterFacts {
   readonly #reader: DiskReader;
   #index = 0;
@@ -23,7 +23,7 @@ export class ClusterFacts {
     this.#facts = { cluster, defaultZone, defaultTargets, nodes: null, executors: [], level: 1 };
   }
 
-  /** The level decides what a call may store, so it is read anew for as long as it can rise. */
+  /** The feature level decides what a request may store, so it is re-read until it reaches this build's maximum. */
   get newest(): Facts {
     if (this.#facts.level < KNOWN_LEVEL) {
       const { featureLevel: level } = this.#reader.get<MetaRow>(keys.meta) ?? EMPTY_META;
@@ -32,7 +32,7 @@ export class ClusterFacts {
     return this.#facts;
   }
 
-  /** Reads one row if no entry was stored since the last time. */
+  /** Cheap if nothing has been stored since the last refresh. */
   async refresh(): Promise<void> {
     const meta = this.#reader.get<MetaRow>(keys.meta);
     if (meta !== undefined && meta.appliedIndex === this.#index) return;

@@ -1,4 +1,4 @@
-/** How many runs have ended in each step of time, from the index in the order of their end. */
+/** Counts finished runs per time step, using the index of runs by finish time. */
 import type { StartsRange } from './count-starts.ts';
 import type { DiskReader } from './disk-reader.ts';
 import { endedRuns, jobMatcher } from './list-runs.ts';
@@ -8,7 +8,7 @@ export interface EndedCount {
   readonly failed: number;
 }
 
-/** Of more runs the newest count. */
+/** Only this many of the newest runs are counted. */
 const RUNS_MAX = 1_000_000;
 
 export async function countEnded(

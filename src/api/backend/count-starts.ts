@@ -1,6 +1,6 @@
 /**
- * How many nominal times start a run in each step of a stretch of time: of the past those that ran, of the future those that the
- * schedules name. Instants are counted, not visited, and once for all jobs that have them in common.
+ * Counts scheduled starts per time step: actual ones in the past, planned ones in the future. Times are counted rather
+ * than enumerated, and only once for all jobs with the same schedule.
  */
 import { pause } from '../../base/system-clock.ts';
 import type { NamedTimes } from '../../jobs/catch-up.ts';
@@ -25,7 +25,7 @@ export interface StartsRange extends OfJobs {
 
 const JOBS_PER_TURN = 5_000;
 const READS_PER_TURN = 100;
-/** Of one job; outcomes that take turns each second make more, and older ones are left out then. */
+/** Fire rows read per job. Older ones are skipped, which happens only if outcomes alternate very often. */
 const FIRES_MAX = 1_000;
 
 export async function countStarts(
@@ -56,7 +56,7 @@ export async function countStarts(
   return counts;
 }
 
-/** Stretches of time in which some schedule counts, with the number of jobs that have them. */
+/** Time ranges by schedule, with the number of jobs that share each. */
 class Stretches {
   readonly #schedules: Schedules;
   readonly #range: StartsRange;
@@ -70,7 +70,7 @@ class Stretches {
     this.#range = range;
   }
 
-  /** Instants in (after, until]. */
+  /** Adds the range (after, until]. */
   add(timing: Timed, afterMs: number, untilMs: number): void {
     const { fromMs, stepMs, steps } = this.#range;
     const [after, until] = [Math.max(afterMs, fromMs - 1), Math.min(untilMs, fromMs + steps * stepMs - 1)];
@@ -96,7 +96,7 @@ class Stretches {
   }
 }
 
-/** False: the rows must be looked at. */
+/** Returns false if the index entry is not enough and the fire rows must be read. */
 function addPast(stretches: Stretches, { newest, timing }: JobEntry, { fromMs }: StartsRange): boolean {
   if (newest === null || newest.lastMs < fromMs) return true;
   if (!newest.isCurrent || newest.firstMs > fromMs) return false;
@@ -132,7 +132,7 @@ function addFuture(
     if (stretch.verdict === 'runs') stretches.add(timing, stretch.fromMs, stretch.toMs);
 }
 
-/** The instants in (after, until], each in its step, for so many jobs. */
+/** Adds the scheduled times in (after, until] to their steps, multiplied by `jobs`. */
 function add(
   counts: number[],
   { schedule, context }: NamedTimes,
@@ -149,7 +149,7 @@ function add(
     const { count } = countInstants(schedule, context, startMs, endMs);
     counts[step] = (counts[step] ?? 0) + jobs * count;
     if (count > 0) continue;
-    // Over the steps in which nothing is due, with one look.
+    // Skip ahead over empty steps.
     const nextMs = nextInstant(schedule, context, endMs);
     if (nextMs === null || nextMs > untilMs) return;
     step = Math.floor((nextMs - fromMs) / stepMs) - 1;

@@ -1,4 +1,4 @@
-/** Runs that begin later, the next one first. */
+/** Lists delayed runs, soonest first. */
 
 import { hashKey, partsOfRun } from '../../jobs/ids.ts';
 import { storedKey } from '../../jobs/repeat-key.ts';
@@ -10,19 +10,19 @@ import type { StatusRow } from '../../scheduler/state/status-row.ts';
 import type { DiskReader } from './disk-reader.ts';
 import type { RunPlace } from './run-place.ts';
 
-/** A job with no more has them sorted. Those of any other are looked for among all. */
+/** Up to this many of a job's delayed runs are sorted in memory. Beyond that, the global index is scanned. */
 const SORTED_MAX = 1_000;
 const ROWS_PER_SCAN = 1_000;
 
 export interface FoundDelayed {
   readonly place: RunPlace;
-  /** Rows before it that are not asked for. */
+  /** Non-matching rows skipped before this one. */
   readonly skipped?: number;
-  /** It is not asked for either, and tells where the next page can begin. */
+  /** This row does not match either; it only provides the next page's cursor. */
   readonly isPassed?: true;
 }
 
-/** `uid`: of one job; null: of all. */
+/** `uid` selects one job; null means all jobs. */
 export async function* delayedRuns(
   reader: DiskReader,
   uid: string | null,
@@ -48,7 +48,7 @@ export async function* delayedRuns(
   }
 }
 
-/** At most one of each job: the index of the keys knows it. */
+/** Uses the deduplication key index, so it finds at most one run per job. */
 export async function* delayedRunsWithKey(
   reader: DiskReader,
   uid: string | null,

@@ -1,4 +1,4 @@
-/** What a server's state on disk says: as old as the last flush, and there without asking another thread. */
+/** Health checks based on the state on disk. They lag by up to one flush, but need no other thread. */
 import { counted } from '../../base/counted.ts';
 import { parseUid } from '../../jobs/ids.ts';
 import { writeInstant } from '../../jobs/instant.ts';
@@ -13,11 +13,11 @@ import { roomText, type Shortage } from '../../store/shortage.ts';
 import type { Check } from '../health-checks.ts';
 import type { DiskReader } from './disk-reader.ts';
 
-/** nodeIds of the servers that vote, and of the nodes that are heard, this one among them; a text: NATS there is silent. */
+/** IDs of the voters and of the reachable nodes, including this one. If NATS is down, `heard` is its address. */
 export interface Hearing {
   readonly voters: readonly string[];
   readonly heard: ReadonlySet<string> | string;
-  /** Of this server; null: raft has not said yet. */
+  /** This server's Raft status; null until Raft has reported it. */
   readonly standing: Pick<Standing, 'isWounded' | 'silentVoters'> | null;
 }
 
@@ -27,9 +27,9 @@ export function leaderCheck(reader: DiskReader, leader: string | null, hearing: 
   return { name: 'leader', isOk: true, detail: nameOf(reader, leader) };
 }
 
-/** A cluster that has a leader works on without some servers, and so hides that they are gone. */
+/** Warns about unreachable servers, which a cluster with a leader would otherwise mask. */
 export function serversCheck(reader: DiskReader, { voters, heard }: Hearing): Check {
-  // Without NATS another check names the cause.
+  // If NATS is down, another check reports it.
   const silent = typeof heard === 'string' ? [] : voters.filter((voter) => !heard.has(voter));
   const risk =
     voters.length - silent.length > majority(voters.length) ? '' : '; if one more server fails, no job fires';
@@ -37,12 +37,12 @@ export function serversCheck(reader: DiskReader, { voters, heard }: Hearing): Ch
   return { name: 'servers', isOk: true, detail };
 }
 
-/** What the leader's check says where there is none; undefined while somebody leads. */
+/** The detail of the failed leader check, or undefined if there is a leader. */
 export function whyNoLeader(checks: readonly Check[]): string | undefined {
   return checks.find(({ name, isOk }) => name === 'leader' && !isOk)?.detail;
 }
 
-/** What an operator can do about it, or that there is nothing to do. */
+/** Explains why there is no leader, and what an operator can do. */
 function whyNone(reader: DiskReader, { voters, heard, standing }: Hearing): string {
   if (typeof heard === 'string') return `NATS at ${heard} does not answer`;
   const silent = voters.filter((voter) => !heard.has(voter));
@@ -59,7 +59,7 @@ function whyNone(reader: DiskReader, { voters, heard, standing }: Hearing): stri
   return `${rule}, and ${namesOf(reader, silentVoters)} did not answer the last election: look at the log and the disk there`;
 }
 
-/** A server whose disk hangs answers reads of what it has, and can acknowledge nothing. */
+/** A server with a hung disk still serves reads, but cannot acknowledge writes. */
 export function logCheck(isDiskHanging: boolean): Check {
   return {
     name: 'log',
@@ -76,7 +76,7 @@ function nameOf(reader: DiskReader, node: string): string {
   return reader.get<NodeRow>(keys.node(node))?.name ?? node;
 }
 
-/** Of a server that has just joined, or has lost its state. Until it has one it cannot answer a read. */
+/** Fails on a server that has just joined or lost its state, and so cannot serve reads yet. */
 export function stateCheck(reader: DiskReader, nowMs: number): Check {
   const { appliedIndex = 0, restoring, quarantined, applyFailedMs = 0 } = reader.get<MetaRow>(keys.meta) ?? {};
   if (appliedIndex === 0)
@@ -94,7 +94,7 @@ export function stateCheck(reader: DiskReader, nowMs: number): Check {
 
 const APPLY_FAILURE_SHOWN_MS = 3_600_000;
 
-/** A run that is asked for before the session of this boot is open may find no node at all. */
+/** Until this boot's session is open, a requested run may find no node. */
 export function sessionCheck(
   reader: DiskReader,
   { node, boot }: { readonly node: string; readonly boot: number },
@@ -108,8 +108,8 @@ export function sessionCheck(
 }
 
 /**
- * A server that has too little room still answers reads, and deletes jobs so that there is more: it stays ready, and says it.
- * `reader` null: an agent, which is there for work only.
+ * A server that is low on disk space stays ready with a warning, since it can still serve reads and delete jobs. An
+ * agent (`reader` is null) only runs jobs, so it fails the check.
  */
 export function roomCheck(reader: DiskReader | null, own: Shortage | null): Check {
   const noted = reader?.get<MetaRow>(keys.meta)?.shortage;
@@ -119,7 +119,7 @@ export function roomCheck(reader: DiskReader | null, own: Shortage | null): Chec
   return { name: 'disk', isOk, detail: [...here, ...there].join('; ') };
 }
 
-/** A uid carries the index of the entry that made it, so one that is still to come is told from one that was. */
+/** A UID contains the log index that created it, which distinguishes a deleted job from one not yet stored. */
 export function isJobGone(reader: DiskReader, uid: string): boolean {
   const newest = idIndex(reader.get<MetaRow>(keys.meta) ?? { appliedIndex: 0 });
   const index = parseUid(uid)?.index ?? Number.POSITIVE_INFINITY;

@@ -1,4 +1,4 @@
-/** Rows of the durable state, for reads: a handle of its own, beside the state machine's. */
+/** Read-only access to the state on disk, through a handle separate from the state machine's. */
 
 import type { SharedPause } from '../../jobs/pause.ts';
 import type { RowSource } from '../../scheduler/state/reader.ts';
@@ -21,7 +21,7 @@ export class DiskReader {
     return bytes === undefined ? undefined : decodeRow<RowType>(bytes);
   }
 
-  /** Must be closed. */
+  /** The caller must close it. */
   snapshot(): StorageSnapshot {
     return this.#storage().snapshot();
   }
@@ -30,7 +30,7 @@ export class DiskReader {
     return this.get<MetaRow>(keys.meta)?.pauses ?? [];
   }
 
-  /** For views of many jobs: what they share is read once. */
+  /** A source for building many job views, which reads the shared pauses only once. */
   asSource(): RowSource {
     return { get: (key) => this.get(key), pauses: this.pauses };
   }
@@ -45,7 +45,7 @@ export class DiskReader {
     });
   }
 
-  /** All rows of [from, to), a page at a time; in reverse the last ones first. */
+  /** Iterates over [from, to) a page at a time. */
   async *pages(from: string, to: string, limit: number, reverse = false): AsyncGenerator<readonly Row[], undefined> {
     for (let [first, end] = [from, to]; ; ) {
       const rows = await this.page(first, end, limit, reverse);

@@ -1,4 +1,4 @@
-/** The failures of one job since some time: runs that failed, and times that nothing could start. */
+/** Summarises one job's recent failures: failed runs and missed times. */
 import { historyOf } from '../../scheduler/state/reader.ts';
 import type { FireRow, RunRow } from '../../scheduler/state/rows.ts';
 import type { StatusRow } from '../../scheduler/state/status-row.ts';
@@ -10,37 +10,37 @@ import { finishedRuns } from './runs-of-job.ts';
 
 export interface FailuresOfJob {
   readonly job: string;
-  /** Runs that failed, on one node at least. */
+  /** Runs that failed on at least one node. */
   readonly failed: number;
-  /** Nominal times, and runs by hand or by a parent, that nothing could start. */
+  /** Scheduled times, manual runs and dependent runs that could not start. */
   readonly missed: number;
-  /** The last run of the job failed, or its last time was missed. Of runs that overlap, the one that began last counts. */
+  /** The job's last run failed or its last time was missed. Among overlapping runs, the last to start decides. */
   readonly isLasting: boolean;
-  /** The end of the newest failed run, or the newest time that was missed. */
+  /** When the latest failed run finished, or the latest missed time. */
   readonly lastMs: number;
-  /** Null: a time was missed, or the run is no longer kept. */
+  /** Null if the latest failure is a missed time, or its run is no longer retained. */
   readonly run: RunRow | null;
-  /** '' unless the newest is one that was missed. */
+  /** '' unless the latest failure is a miss. */
   readonly missReason: string;
-  /** Runs are counted from here on, since older ones are no longer kept; null: since the time that was asked for. */
+  /** Where counting starts if older runs were pruned; null if the whole requested period is covered. */
   readonly countedFromMs: number | null;
-  /** Between two times of the job, about. */
+  /** Approximate interval between the job's runs. */
   readonly intervalMs: number;
 }
 
-/** What is older is not counted. */
+/** Runs read per job; older ones are not counted. */
 const RUNS_MAX = 250;
-/** Likewise. A job whose runs overlap has two rows for each run. */
+/** Fire rows read per job. A job with overlapping runs has two rows per run. */
 const FIRES_MAX = 5_000;
 
 interface Wanted {
   readonly sinceMs: number;
   readonly nowMs: number;
-  /** Null: none of its runs can have failed. */
+  /** Null skips the runs, when none can have failed. */
   readonly status: StatusRow | null;
 }
 
-/** `failures` undefined: all went well. `looks`: rows that were read. */
+/** `failures` is undefined if there were none. `looks` is the number of rows read. */
 export async function failuresOfJob(
   reader: DiskReader,
   job: JobEntry,
@@ -56,12 +56,12 @@ export function isLasting(job: JobEntry): boolean {
   return isFailing(job) || job.quarantinedMs !== undefined;
 }
 
-/** Nobody waits for a disabled job. */
+/** A disabled job does not count as failing. */
 function isFailing({ disabled, status, isMissed }: JobEntry): boolean {
   return !disabled && (status === 'failed' || status === 'partially_failed' || isMissed);
 }
 
-/** Null: the job has no schedule, or no next time. */
+/** Null if the job has no schedule or no next time. */
 export function plannedIntervalMs({ nextMs, newest }: JobEntry): number | null {
   return nextMs === null || newest === null || nextMs <= newest.lastMs ? null : nextMs - newest.lastMs;
 }
@@ -73,7 +73,7 @@ function sumOf(
 ): FailuresOfJob | undefined {
   const { name, lastErrorMs, quarantinedMs } = job;
   const { newest } = runs;
-  // An attempt failed in a run that is no longer kept.
+  // The time of a failed attempt whose run has been pruned.
   const forgottenMs = runs.countedFromMs === null || (lastErrorMs ?? 0) >= runs.countedFromMs ? 0 : (lastErrorMs ?? 0);
   const runMs = newest?.finishedMs ?? (forgottenMs >= sinceMs ? forgottenMs : 0);
   if (runMs === 0 && times.lastMs === 0 && quarantinedMs === undefined) return undefined;
@@ -96,7 +96,7 @@ function sumOf(
 
 interface Since {
   readonly sinceMs: number;
-  /** The newest one is wanted, however old it is. */
+  /** Find the latest failure even if it is older than `sinceMs`. */
   readonly isWanted: boolean;
 }
 
@@ -126,12 +126,12 @@ async function failedRuns(
     sum.looks += 1;
     oldestMs = run.finishedMs ?? oldestMs;
     const hasFailed = run.state === 'failed' || run.state === 'partially-failed';
-    // A run that is not as its job says tells nothing of the job.
+    // A run with overrides says nothing about the job's health.
     if ((hasFailed || run.state === 'succeeded') && run.change === undefined && run.createdMs > newestBeganMs) {
       newestBeganMs = run.createdMs;
       sum.isLasting = hasFailed && run.isStopped !== true;
     }
-    // The others are missed times.
+    // Missed scheduled runs are counted by `missedTimes`.
     const isMissed = run.state === 'missed' && ledgerTimeOf(run) === null;
     if (!hasFailed && !isMissed) continue;
     sum.newest ??= run;
@@ -160,7 +160,7 @@ async function missedTimes(reader: DiskReader, uid: string, { sinceMs, isWanted 
   return sum;
 }
 
-/** Of a stretch that began before, the part that is its share of the time. */
+/** Prorates a range that started before `sinceMs`. */
 function countSince({ firstMs, lastMs, count }: FireRow, sinceMs: number): number {
   if (firstMs >= sinceMs || count === 1) return count;
   return 1 + Math.floor(((lastMs - sinceMs) / (lastMs - firstMs)) * (count - 1));

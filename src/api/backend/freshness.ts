@@ -17,13 +17,15 @@ export interface FreshnessOptions {
 
 const FRESH_MS = 2_000;
 const RETRY_MS = 100;
-/** Reads wait this many times `RETRY_MS` for a confirmation. Counted in steps, so that a pause of the process is not taken for lag. */
+/**
+ * Reads wait this many `RETRY_MS` steps for a confirmation. Counting steps keeps a process stall from looking like lag.
+ */
 const WAIT_STEPS = 20;
 const IDLE_CHECK_MS = 5_000;
 
 export class Freshness {
   readonly #options: FreshnessOptions;
-  /** Monotonic. */
+  /** On the monotonic clock. */
   #freshUntilMs = Number.NEGATIVE_INFINITY;
   /** Wall clock time at which the last successful confirmation began. */
   #confirmedMs = 0;

@@ -1,4 +1,4 @@
-/** What the job index keeps of each job. Jobs with the same times and labels share what they have in common. */
+/** The job index's entry for each job. Equal schedules and labels are interned to save memory. */
 import type { Job } from '../../jobs/job.ts';
 import type { Pause } from '../../jobs/pause.ts';
 import { readingIn, type Timed } from '../../jobs/reading.ts';
@@ -22,11 +22,11 @@ export interface JobEntry extends Pick<Job, 'name' | 'displayName' | 'disabled' 
   readonly status: StatusRow['status'];
   readonly paused: Pause | null;
   readonly isMissed: boolean;
-  /** The newest stretch of equal outcomes; null: there is none. */
+  /** The latest range of scheduled times with the same outcome, if any. */
   readonly newest: NewestFire | null;
-  /** Of its schedule, by `max_runs`. Absent: no number ends it. */
+  /** Scheduled runs left under `max_runs`; absent if unlimited. */
   readonly runsLeft?: number;
-  /** Absent: none. */
+  /** NATS subjects that trigger the job. */
   readonly subjects?: readonly string[];
   /** Absent unless the job is quarantined. */
   readonly quarantinedMs?: number;
@@ -35,27 +35,27 @@ export interface JobEntry extends Pick<Job, 'name' | 'displayName' | 'disabled' 
 interface NewestFire {
   readonly firstMs: number;
   readonly lastMs: number;
-  /** Whether runs began, or may still. */
+  /** Whether runs started or still may. */
   readonly hasRun: boolean;
-  /** Its times are those of the job's schedule as it is now. */
+  /** The range belongs to the job's current schedule. */
   readonly isCurrent: boolean;
 }
 
-/** Different ones that are found again; beyond, those that come later have their own. */
+/** Size limit of each intern table. Further values are not shared. */
 const SHARED_MAX = 100_000;
 
 export class JobEntries {
   readonly all = new Map<string, JobEntry>();
   readonly #reader: DiskReader;
   readonly #timings = new Map<string, Timed>();
-  /** And tags. */
+  /** Interns both labels and tags. */
   readonly #labels = new Map<string, Job['metadata']>();
 
   constructor(reader: DiskReader) {
     this.#reader = reader;
   }
 
-  /** As it is on disk now, or no more. */
+  /** Reloads the entry from disk, or removes it if the job is gone. */
   read(uid: string): void {
     const row = this.#reader.get<JobRow>(keys.job(uid));
     const status = this.#reader.get<StatusRow>(keys.status(uid));
@@ -83,7 +83,7 @@ export class JobEntries {
       nextMs: status.nextMs,
       status: status.status,
       paused: status.paused,
-      // One that is still open says nothing of those before it.
+      // An open fire has no outcome yet, so look at the ones before it.
       isMissed:
         fire?.outcome === 'open'
           ? newestMiss(this.#reader, uid, fireHead) !== null
@@ -114,13 +114,13 @@ function shared<Value>(known: Map<string, Value>, key: string, make: () => Value
   return made;
 }
 
-/** Alike for jobs with the same times, so that these can share it. */
+/** Drops whatever does not affect the schedule, so that jobs with the same times can share the result. */
 function timedIn({ job, ...row }: Timed): Timed {
   const { disabled, startsAtMs, expiresAtMs } = job;
   const schedule = startsBy(job).isScheduled ? job.schedule : '@manually';
   const name = dependsOnName(schedule) ? job.name : '';
   const reading = readingIn(row);
-  // Nothing else counts from it.
+  // Only interval schedules use the anchor.
   const anchorMs = /every/i.test(schedule) ? reading.anchorMs : 0;
   return { job: { name, schedule, disabled, startsAtMs, expiresAtMs }, ...reading, anchorMs };
 }

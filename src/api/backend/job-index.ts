@@ -1,8 +1,8 @@
 /**
- * What lists of jobs are filtered and sorted by, and what a count of starts needs, of all jobs in memory: some hundred bytes each.
- * It is read once, after the start or when somebody first asks; from then on only jobs that have changed are read again.
+ * An in-memory index of all jobs, a few hundred bytes each, for filtering, sorting and counting starts. It is loaded at
+ * start-up or on first use; after that, only changed jobs are re-read.
  *
- *   question ──► entries(index) ──► wait until the feed has told all up to the index ──► read what has changed ──► entries
+ *   query ──► entries(index) ──► wait for the change feed to reach the index ──► re-read changed jobs
  */
 import { CodedError } from '../../base/errors.ts';
 import { pause, pauseFor } from '../../base/system-clock.ts';
@@ -18,15 +18,15 @@ import { JobEntries, type JobEntry } from './job-entry.ts';
 interface JobIndexOptions {
   readonly reader: DiskReader;
   readonly changes: ChangeFeed;
-  /** What is on disk up to there has been told by `changes`. */
+  /** The log index up to which `changes` has reported. */
   readonly toldIndex: () => number;
 }
 
-/** Of more jobs nothing is kept: each question reads them all, as long as it takes. */
+/** With more jobs than this, nothing is cached and every query reads them all. */
 const KEPT_MAX = 2_000_000;
 /**
- * So many jobs that have changed are read again without a question, so that the next one has half a second to wait for at most. Fewer
- * would cost a crowd of jobs that fires its processor time, several times for each run and on each server.
+ * Refresh in the background once this many jobs have changed, so that a query waits at most half a second. A lower
+ * threshold would waste CPU on every server during a burst of runs.
  */
 const CHANGED_MAX = 20_000;
 const JOBS_PER_TURN = 200;
@@ -38,7 +38,7 @@ export class JobIndex {
   #entries: JobEntries;
   readonly #changed = new Set<string>();
   #isStale = true;
-  /** Null: nobody tells what changes. */
+  /** Null while not subscribed to the change feed. */
   #stopListening: (() => void) | null = null;
   #running: Promise<unknown> = Promise.resolve();
   #isRunning = false;
@@ -50,7 +50,7 @@ export class JobIndex {
     this.#entries = new JobEntries(options.reader);
   }
 
-  /** All jobs, as they were at this applied index or later. */
+  /** Returns all jobs as of the given applied index or later. */
   async entries(index: number): Promise<Iterable<JobEntry>> {
     await this.#told(index);
     const isFresh = !this.#isStale && !this.#isRunning && this.#changed.size === 0;
@@ -59,13 +59,12 @@ export class JobIndex {
     return all.values();
   }
 
-  /** Reads nothing any more: the state on disk is about to be closed. */
+  /** Stops reading; call before closing the storage. */
   close(): void {
     this.#isClosed = true;
     this.#stopListening?.();
   }
 
-  /** Between two slices. */
   async #goOn(): Promise<void> {
     await pause();
     this.#mayRead();
@@ -91,7 +90,7 @@ export class JobIndex {
   #hear({ jobs }: Changes): void {
     if (jobs === 'all') this.#isStale = true;
     else if (!this.#isStale) for (const uid of jobs) this.#changed.add(uid);
-    // Where it fails, the next question tries again and says so.
+    // On failure, the next query retries and reports the error.
     if (this.#changed.size >= CHANGED_MAX && !this.#isRunning) this.#refreshed().catch(() => {});
   }
 
@@ -103,7 +102,7 @@ export class JobIndex {
     this.#entries = new JobEntries(this.#options.reader);
   }
 
-  /** What is under way may have read rows before they changed; the next one serves all who wait. */
+  /** A refresh in flight may have missed changes, so all waiters share the next one. */
   #refreshed(): Promise<JobEntries> {
     this.#next ??= this.#running.then(() => {
       this.#next = null;
@@ -130,7 +129,7 @@ export class JobIndex {
     }
   }
 
-  /** After a snapshot what has changed may be told a moment before the reader sees the new state. */
+  /** After a snapshot, changes may be reported just before the reader sees the new state. */
   async #readerFollows(): Promise<void> {
     const { reader, toldIndex } = this.#options;
     const index = toldIndex();
@@ -154,7 +153,7 @@ export class JobIndex {
     this.#isStale = false;
     const entries = new JobEntries(reader);
     for (let from = ''; ; ) {
-      // Both in the order of uids: page by page that is several times as fast as one by one.
+      // Both ranges are ordered by UID, and paging is several times faster than point reads.
       const [jobs, statuses] = await Promise.all([
         reader.page(`job/${from}`, 'job0', JOBS_PER_PAGE),
         reader.page(`status/${from}`, 'status0', JOBS_PER_PAGE),
@@ -165,7 +164,7 @@ export class JobIndex {
         from = key.slice('job/'.length);
         const status = statusOf.get(from);
         const row = decodeRow<JobRow>(value);
-        // A job that came between the two pages has moved the end of the second.
+        // A job created between the two scans shifted the end of the status page.
         if (status === undefined) entries.read(row.uid);
         else entries.take(row, decodeRow<StatusRow>(status));
         if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await this.#goOn();

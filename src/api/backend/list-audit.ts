@@ -1,7 +1,4 @@
-/**
- * Who did what, the newest first. The state has a list for changes, one for runs by hand and one for refusals: they are read side by
- * side, and the place of a page is its place in each.
- */
+/** Reads the audit log, newest first, by merging its three lists: changes, manual runs and denied requests. */
 import { pause } from '../../base/system-clock.ts';
 import { callerText } from '../../jobs/caller.ts';
 import { AUDIT_LISTS, type AuditList, type AuditRow } from '../../scheduler/state/audit-rows.ts';
@@ -12,39 +9,38 @@ import { DEFAULT_KEEP_AUDIT_MS } from '../../scheduler/state/settings.ts';
 import type { DiskReader } from './disk-reader.ts';
 import { readVersions, type VersionView } from './read-versions.ts';
 
-/** In each list the number behind the next row that is to be read. */
+/** For each list, the exclusive upper bound of the row numbers still to read. */
 export type AuditPlace = Readonly<Record<AuditList, number>>;
 
 export interface AuditFilter {
   readonly sinceMs: number | null;
   readonly untilMs: number | null;
-  /** Whether it is about a job that was asked for, by the operation and the name. */
+  /** Filters by operation, job and list. */
   readonly isWanted: (row: AuditRow, list: AuditList) => boolean;
-  /** A part of who it was, in any case; '': anybody. */
+  /** Case-insensitive substring of the caller; '' matches all. */
   readonly by: string;
   readonly limit: number;
   readonly cursor: AuditPlace | null;
-  /** Only what came later than the answer that said so. */
+  /** Only entries added after this position, taken from an earlier page's `newest`. */
   readonly after: AuditPlace | null;
 }
 
 export interface AuditView extends Omit<AuditRow, 'type'> {
-  /** Never changes. */
   readonly id: string;
   readonly list: AuditList;
-  /** Of a job that was changed, as long as its versions are kept. */
+  /** Set for a job change while both versions are retained. */
   readonly versions?: readonly [before: VersionView, after: VersionView];
 }
 
 export interface AuditPage {
   readonly items: readonly AuditView[];
-  /** Null: there is nothing more. */
+  /** Null on the last page. */
   readonly next: AuditPlace | null;
-  /** Behind all that is there. */
+  /** The position after the newest entry. */
   readonly newest: AuditPlace;
 }
 
-/** Rows that one page reads. A page that comes to this bound is short, and says where to go on. */
+/** Rows scanned per page. A page that hits this limit is short, but has a cursor. */
 const ROWS_MAX = 20_000;
 const ROWS_PER_SCAN = 200;
 const ROWS_PER_TURN = 1_000;
@@ -98,7 +94,7 @@ function indexOf(head: Numbered | undefined): number {
   return head?.row.index ?? -1;
 }
 
-/** Rows of a list are in the order of time. */
+/** Binary search: each list is in time order. */
 function firstAfter(
   reader: DiskReader,
   list: AuditList,
@@ -124,7 +120,7 @@ async function* rowsBefore(reader: DiskReader, list: AuditList, before: number):
   return undefined;
 }
 
-/** Many rows of a page may be about one job. */
+/** Memoised, since many entries on a page may concern the same job. */
 function rememberVersions(reader: DiskReader): (job: string) => readonly VersionView[] {
   const known = new Map<string, readonly VersionView[]>();
   return (job) => {

@@ -1,4 +1,4 @@
-/** The executions of a job as a page: their outputs are read for the page only, not for all that are sorted. */
+/** Lists a page of a job's executions. Full views are built only for the page, not for everything that is sorted. */
 import { pause } from '../../base/system-clock.ts';
 import { executionView, type RowSource } from '../../scheduler/state/reader.ts';
 import { keys } from '../../scheduler/state/row-keys.ts';
@@ -6,25 +6,25 @@ import type { ExecutionRow, RunRow } from '../../scheduler/state/rows.ts';
 import type { ExecutionView } from '../../scheduler/state/views.ts';
 import type { Order, Page } from './list-jobs.ts';
 
-/** A list of runs or executions reaches back so far. */
+/** Maximum length of a run or execution list. */
 export const LIST_MAX = 10_000;
 
 type ExecutionSort = 'id' | 'attempt' | 'started_at' | 'finished_at';
 
-/** Ids are in the order of age. */
+/** Sorting by `id` is sorting by age. */
 export type ExecutionOrder = Order<ExecutionSort>;
 
-/** Of one execution: where its row lies, and what it is sorted by. */
+/** An execution's row key and sort key. */
 interface Place {
   readonly run: RunRow;
   readonly key: string;
   readonly sortKey: number;
 }
 
-/** Rows that are read at once, before others get their turn. */
+/** Rows read before yielding to the event loop. */
 const ROWS_PER_TURN = 200;
 
-/** `runs`: those of the job `uid`, newest first. */
+/** `runs` are the job's runs, newest first. */
 export async function listExecutions(
   source: RowSource,
   uid: string,
@@ -46,14 +46,14 @@ export async function listExecutions(
   const items: ExecutionView[] = [];
   for (const { run, key } of pageOf(places, order, ({ sortKey }) => sortKey)) {
     const row = source.get<ExecutionRow>(key);
-    // Its run may have been forgotten meanwhile.
+    // The run may have been pruned meanwhile.
     if (row !== undefined) items.push(executionView(run, row));
     if (++rows % ROWS_PER_TURN === 0) await pause();
   }
   return { items, total: places.length, ...(isCut ? { isCut } : {}) };
 }
 
-/** `items` are in the order of their ids, newest first. */
+/** `items` must be newest first. */
 export function pageOf<Item>(
   items: readonly Item[],
   { sort, isDescending, start, end }: ExecutionOrder,
@@ -76,16 +76,16 @@ export function sortKeyOf(sort: ExecutionSort, attempt: number, times: () => Tim
     case 'started_at':
       return times().startedMs ?? times().assignedMs;
     case 'finished_at':
-      // What is not over yet comes after all that is.
+      // Unfinished executions sort after finished ones.
       return times().finishedMs ?? Number.MAX_SAFE_INTEGER;
   }
 }
 
-/** Newest first: the last target, its last attempt. */
+/** Newest first, starting with the last attempt of the last target. */
 function placesOf(source: RowSource, uid: string, run: RunRow, sort: ExecutionSort): Place[] {
   const places: Place[] = [];
   const runKey = run.id.slice(run.id.lastIndexOf('-') + 1);
-  // The attempts of an only target are known from its run.
+  // With a single target, the run's row already gives the number of attempts.
   const isRowNeeded = run.targets !== 1 || sort === 'started_at' || sort === 'finished_at';
   for (let ordinal = 0; ordinal < run.targets; ordinal += 1) {
     for (let attempt = 1; attempt <= run.attempts; attempt += 1) {

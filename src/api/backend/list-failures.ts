@@ -1,8 +1,6 @@
 /**
- * What went wrong since some time: one item for each job, rare jobs first. The job index names the jobs that may have failures, so
- * a job that fails each second never pushes out the one that fails at night. Only rows of those jobs are read.
- *
- *   job index ──► jobs that may have failures, the rarest first ──► their runs and fires ──► failures
+ * Lists recent failures with one item per job. Infrequent jobs come first, so that a job failing every second never
+ * crowds out a nightly one. Rows are read only for the candidates that the job index selects.
  */
 import { pause } from '../../base/system-clock.ts';
 import { parseRunId } from '../../jobs/ids.ts';
@@ -28,21 +26,21 @@ export interface FailureFilter extends OfJobs {
 
 export interface JobFailures extends FailuresOfJob {
   readonly view: JobView;
-  /** The attempt that says why `run` failed. */
+  /** The attempt that explains why `run` failed. */
   readonly execution: ExecutionView | null;
 }
 
 export interface FailuresPage {
   readonly items: readonly JobFailures[];
-  /** There are more jobs with failures, or there may be. */
+  /** More jobs may have failures. */
   readonly isCut: boolean;
 }
 
-/** Jobs whose rows one answer reads. */
+/** Jobs examined per response. */
 const JOBS_MAX = 2_000;
-/** Rows of runs and fires that one answer reads. The rarest jobs come first, so that the bound leaves out jobs that run often. */
+/** Run and fire rows read per response. Infrequent jobs come first, so the limit drops frequent ones. */
 const ROWS_MAX = 40_000;
-/** Of the index of ended runs. */
+/** Rows scanned in the index of finished runs. */
 const ENDED_MAX = 20_000;
 const JOBS_PER_TURN = 20;
 
@@ -95,7 +93,7 @@ export async function listFailures(
   return { items, isCut: found.length > limit || suspects.total > looked };
 }
 
-/** From memory alone. The newest stretch of times says that nothing was missed, if it ran and began before `sinceMs`. */
+/** Uses only the index entry. Nothing was missed if the latest range ran and started before `sinceMs`. */
 function mayHaveFailures(job: JobEntry, sinceMs: number): boolean {
   const { newest } = job;
   if (isLasting(job) || hasFailedRuns(job, sinceMs)) return true;
@@ -112,14 +110,14 @@ function weightOf(job: JobEntry): Weight {
   return { isLasting: isLasting(job), intervalMs: plannedIntervalMs(job) ?? Number.POSITIVE_INFINITY, job: job.name };
 }
 
-/** What still fails comes first, then what runs seldom. */
+/** Jobs that are still failing come first, then infrequent jobs. */
 function byWeight(left: Weight, right: Weight): number {
   if (left.isLasting !== right.isLasting) return left.isLasting ? -1 : 1;
   if (left.intervalMs !== right.intervalMs) return left.intervalMs > right.intervalMs ? -1 : 1;
   return left.job < right.job ? -1 : 1;
 }
 
-/** Jobs with a run by hand or by a parent that was missed: no nominal time tells of those. */
+/** Finds jobs with a missed manual or dependent run, which has no fire row. */
 async function missedUnplanned(reader: DiskReader, sinceMs: number): Promise<ReadonlySet<string>> {
   const jobs = new Set<string>();
   const asked = { after: null, sinceMs, untilMs: null, states: ['missed'] as const };

@@ -1,4 +1,4 @@
-/** The list of jobs. In the order of names it reads the page alone; filters and other orders choose it by the job index. */
+/** Lists jobs. An unfiltered list by name reads just its page from disk; all others use the job index. */
 import { pause } from '../../base/system-clock.ts';
 import type { Job } from '../../jobs/job.ts';
 import { heldUntilMs, isOver, pausesOf, type SharedPause } from '../../jobs/pause.ts';
@@ -9,7 +9,7 @@ import type { JobView } from '../../scheduler/state/views.ts';
 import type { DiskReader } from './disk-reader.ts';
 import type { JobEntry } from './job-entry.ts';
 
-/** Which page of a list is wanted, and in which order the list is. */
+/** The sort order and page bounds of a list. */
 export interface Order<Sort> {
   readonly sort: Sort;
   readonly isDescending: boolean;
@@ -18,41 +18,41 @@ export interface Order<Sort> {
   readonly end: number | null;
 }
 
-/** By what a token can be limited to some jobs. */
+/** The job fields that a token's scope can match. */
 export type JobMark = Pick<Job, 'name' | 'metadata' | 'tags'>;
 
 export interface OfJobs {
-  /** Of which jobs the caller may know; absent: of all. */
+  /** Restricts results to the caller's scope. Absent for unscoped callers. */
   readonly fits?: ((job: JobMark) => boolean) | undefined;
 }
 
 export interface JobFilter extends OfJobs, Order<keyof typeof SORT_KEYS> {
   readonly metadata: Readonly<Record<string, string>>;
-  /** Part of the name or display name, in any case; '': any. */
+  /** Case-insensitive substring of the name or display name; '' matches all. */
   readonly text: string;
-  /** `success`, `failed`, `partially_failed`, `untriggered` or `missed`, or several with commas between; no job has another one. */
+  /** Comma-separated: `success`, `failed`, `partially_failed`, `untriggered` or `missed`. Others match nothing. */
   readonly status: string | null;
-  /** `true` or `false`; likewise. */
+  /** `true` or `false`. Other values match nothing. */
   readonly disabled: string | null;
-  /** Of those that are paused at this time, or of the others. Absent: any. */
+  /** Selects jobs that are, or are not, paused at `nowMs`. */
   readonly paused?: { readonly isPaused: boolean; readonly nowMs: number };
-  /** In lower case; see `hasWords`. Absent: any. */
+  /** Lowercase search words; see `hasWords`. */
   readonly words?: readonly string[];
-  /** Of those that name it. Absent: any. */
+  /** Selects jobs that use this calendar. */
   readonly calendar?: string;
 }
 
 export interface Page<Item> {
   readonly items: readonly Item[];
   readonly total: number;
-  /** There is more than a list reaches; `total` counts what it reaches. */
+  /** The list hit its length limit, and `total` counts only up to it. */
   readonly isCut?: boolean;
 }
 
 interface JobSource {
   readonly reader: DiskReader;
   readonly marks: NameMarks;
-  /** What all jobs are filtered and sorted by. */
+  /** The entries of the job index. */
   readonly entries: () => Promise<Iterable<JobEntry>>;
 }
 
@@ -90,16 +90,16 @@ function isPlain(filter: JobFilter): boolean {
   );
 }
 
-/** Every so many names a key is remembered, so that a page far behind the start is found without reading up to it. */
+/** Sampling interval of the sparse name index. */
 const NAMES_PER_MARK = 200;
 const NAMES_PER_SCAN = 10 * NAMES_PER_MARK;
 
-/** Where in the order of names every 200th stands, as long as no name comes or goes. One for each reader. */
+/** A sparse index of every 200th job name, for seeking to a deep page. Rebuilt when a job is added or removed. */
 export class NameMarks {
   #namesIndex = -1;
   #marks: readonly string[] = [];
 
-  /** The last marked key at or before a position, and its own position. */
+  /** Returns the last sampled key at or before `start`, with its position. */
   async before(reader: DiskReader, start: number): Promise<{ readonly from: string; readonly position: number }> {
     if (start < NAMES_PER_MARK) return { from: FIRST_NAME, position: 0 };
     const namesIndex = reader.get<MetaRow>(keys.meta)?.namesIndex ?? 0;
@@ -170,13 +170,13 @@ export function hasMetadata({ metadata }: Pick<Job, 'metadata'>, wanted: JobFilt
   return true;
 }
 
-/** As a part of its name or display name, in any case; '': any job. */
+/** Case-insensitive substring match on the name or display name. */
 export function hasText({ name, displayName }: Pick<Job, 'name' | 'displayName'>, text: string): boolean {
   const wanted = text.toLowerCase();
   return wanted === '' || name.includes(wanted) || displayName.toLowerCase().includes(wanted);
 }
 
-/** Null: it never was, or never will be. */
+/** A null key means "never". */
 const SORT_KEYS = {
   name: ({ name }) => name,
   displayname: ({ displayName }) => displayName,
@@ -188,14 +188,14 @@ const SORT_KEYS = {
   next: nextStart,
 } satisfies Record<string, (job: JobEntry, pauses: readonly SharedPause[]) => string | number | null>;
 
-/** What a pause holds back does not start before that ends, and never while nobody has said when. */
+/** A paused job starts no earlier than the end of its pause, and never if the pause is indefinite. */
 function nextStart({ nextMs, paused, metadata }: JobEntry, pauses: readonly SharedPause[]): number | null {
   if (nextMs === null || (paused === null && pauses.length === 0)) return nextMs;
   const pausedUntilMs = heldUntilMs(pausesOf({ metadata }, paused, pauses));
   return pausedUntilMs === Number.POSITIVE_INFINITY ? null : Math.max(nextMs, pausedUntilMs);
 }
 
-/** Jobs without a key come last in either order. Ties are in the order of names. */
+/** Null keys come last in either direction. Ties are broken by name. */
 function comparator(
   { sort, isDescending, words = [] }: JobFilter,
   pauses: readonly SharedPause[],
@@ -213,7 +213,6 @@ function comparator(
   };
 }
 
-/** A page of what fits out of many, in some order: in slices, so that others on this thread get their turn. */
 interface Selection<Item> {
   readonly fits: (item: Item) => boolean;
   readonly compare: (left: Item, right: Item) => number;
@@ -224,7 +223,7 @@ interface Selection<Item> {
 
 const ITEMS_PER_TURN = 5_000;
 
-/** `total`: how many fit. */
+/** Filters, sorts and pages the items in slices, yielding between them. `total` counts all matches. */
 export async function selectPage<Item>(
   items: Iterable<Item>,
   { fits, compare, start, end }: Selection<Item>,
@@ -241,7 +240,7 @@ export async function selectPage<Item>(
   for (const item of items) {
     if (fits(item)) {
       total += 1;
-      // Most come behind all that the page can show.
+      // Most items sort after the end of the page and can be dropped at once.
       const last = best.length >= most ? best.at(-1) : undefined;
       if (most > 0 && (last === undefined || compare(item, last) < 0)) found.push(item);
     }
@@ -254,7 +253,7 @@ export async function selectPage<Item>(
   return { items: best.slice(start), total };
 }
 
-/** The first of both, which are sorted. */
+/** Merges two sorted lists, keeping the first `most` items. */
 function merge<Item>(
   left: readonly Item[],
   right: readonly Item[],
@@ -272,7 +271,7 @@ function merge<Item>(
 
 type Named = Pick<Job, 'name' | 'displayName' | 'metadata' | 'owner'>;
 
-/** `words`: in lower case. */
+/** `words` must be lowercase. */
 function hasWords(job: Named, words: readonly string[]): boolean {
   if (words.length === 0) return true;
   const labels = Object.entries(job.metadata ?? {}).map((label) => label.join('='));
@@ -280,7 +279,7 @@ function hasWords(job: Named, words: readonly string[]): boolean {
   return words.every((word) => text.includes(word));
 }
 
-/** 0 for the job of that name; hits at the start of the name come next, then others in it, then those in other fields. */
+/** Search rank: exact name first, then name prefix, then other name matches, then matches in other fields. */
 function distanceOf({ name }: Pick<Job, 'name'>, words: readonly string[]): number {
   const [first = ''] = words;
   if (words.length === 1 && name === first) return 0;

@@ -1,4 +1,4 @@
-/** Messages that are not delivered: those that are still tried, the next first, or those that were given up, the newest first. */
+/** Lists undelivered notifications: pending ones by next attempt, or abandoned ones newest first. */
 import type { Happening } from '../../jobs/happening.ts';
 import type { Undelivered } from '../../messages/message.ts';
 import { UNDELIVERED_KEPT_MS } from '../../scheduler/state/message-queue.ts';
@@ -11,29 +11,28 @@ import type { DiskReader } from './disk-reader.ts';
 export interface MessageFilter {
   readonly isGivenUp: boolean;
   readonly limit: number;
-  /** `key` of the last one of the page before; absent: from the beginning. */
+  /** The `key` of the previous page's last item. */
   readonly after?: string;
 }
 
 export interface MessageView {
   readonly key: string;
-  /** `output`: of an execution, for the processors of its job. */
+  /** `output` is an execution's output, sent to the job's processors. */
   readonly what: Happening | 'output';
   readonly job: string;
-  /** Null: it is about no run. */
   readonly run: string | null;
   readonly sinceMs: number;
-  /** Null: nothing has come of a first try yet. */
+  /** Null until the first delivery attempt has finished. */
   readonly triedMs: number | null;
   readonly tries: number;
-  /** When it is tried again; null: never. */
+  /** Time of the next attempt; null if abandoned. */
   readonly nextMs: number | null;
   readonly undelivered: readonly Pick<Undelivered, 'receiver' | 'error'>[];
 }
 
 export interface MessagesPage {
   readonly items: readonly MessageView[];
-  /** Of all pages together. */
+  /** Across all pages. */
   readonly total: number;
 }
 

@@ -1,4 +1,4 @@
-/** The list of runs grouped by job: of each job the newest run that is asked for, so that a job each second hides no other. */
+/** Lists the newest matching run of each job, so that a frequent job does not hide the others. */
 
 import type { ListedRun } from '../../scheduler/state/views.ts';
 import type { DiskReader } from './disk-reader.ts';
@@ -6,12 +6,12 @@ import type { JobEntry } from './job-entry.ts';
 import { hasMetadata, hasText, selectPage } from './list-jobs.ts';
 import { listRuns, type RunFilter, type RunsPage } from './list-runs.ts';
 
-/** Jobs that one answer looks at, those that ran last first. */
+/** Jobs examined per response, most recently active first. */
 const JOBS_MAX = 2_000;
-/** Rows of all their runs. A job may have many runs, and none that is asked for. */
+/** Run rows read per response. A job may have many runs and no matching one. */
 const ROWS_MAX = 100_000;
 
-/** Undefined if no job has the name that is asked for. There are no further pages, since the order changes with each run. */
+/** Undefined if the filter names an unknown job. There is no paging, since every run changes the order. */
 export async function listNewestRuns(
   reader: DiskReader,
   jobs: Iterable<JobEntry>,
@@ -42,12 +42,12 @@ export async function listNewestRuns(
   return { items: items.sort(byTime), next: null, isCut: chosen.total > jobCount };
 }
 
-/** When the job had something to do last, as far as the job index knows. */
+/** The job's last activity, according to the job index. */
 function lastMsOf({ newest, lastSuccessMs, lastErrorMs }: JobEntry): number {
   return Math.max(newest?.hasRun === true ? newest.lastMs : 0, lastSuccessMs ?? 0, lastErrorMs ?? 0);
 }
 
-/** Open ones first, as in the list of all runs. */
+/** Active runs first, as in the list of all runs. */
 function byTime({ run: left }: ListedRun, { run: right }: ListedRun): number {
   const [one, other] = [left.finishedMs, right.finishedMs];
   if (one === null || other === null) return Number(one !== null) - Number(other !== null);

@@ -1,11 +1,11 @@
-/** Nodes and the work on them, as the registry and the open executions have them on disk. */
+/** Lists nodes and their active executions from the state on disk. */
 import { executorsOf } from '../../jobs/node-executors.ts';
 import type { NodeRow, OpenRow } from '../../scheduler/state/rows.ts';
 import type { ExecutionView, NodeView } from '../../scheduler/state/views.ts';
 import type { DiskReader } from './disk-reader.ts';
 import { readExecution } from './read-execution.ts';
 
-/** In the order of their names. */
+/** Sorted by name. */
 export async function listNodes(reader: DiskReader, leader: string | null): Promise<NodeView[]> {
   const used = new Map<string, number>();
   await reader.each<OpenRow>('open/', 'open0', ({ node }) => {
@@ -27,7 +27,7 @@ export async function listNodes(reader: DiskReader, leader: string | null): Prom
   return nodes.sort((left, right) => (left.name < right.name ? -1 : 1));
 }
 
-/** Executions that have not ended, in the order in which they were assigned. */
+/** Active executions, in order of assignment. */
 export async function listBusy(reader: DiskReader): Promise<ExecutionView[]> {
   const executions: ExecutionView[] = [];
   await reader.each<OpenRow>('open/', 'open0', (_row, key) => {

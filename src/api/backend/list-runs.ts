@@ -1,6 +1,6 @@
 /**
- * The runs of all jobs as one list: what waits or runs, then what has ended, each newest first. Ended runs are found by an index in
- * the order of their end; those of one job by the list of that job, which has them in the same order.
+ * Lists runs across jobs: active runs, then finished ones, each newest first. Finished runs come from the index by
+ * finish time or, for a single job, from that job's own list, which has the same order.
  */
 
 import { pause } from '../../base/system-clock.ts';
@@ -21,22 +21,22 @@ import { RUN_LISTS, type RunPlace } from './run-place.ts';
 import { finishedRuns, nextTryMs } from './runs-of-job.ts';
 
 export interface RunFilter extends OfJobs {
-  /** Null: any. */
+  /** Null matches any state. */
   readonly states: readonly RunState[] | null;
-  /** Ended since then, or open. */
+  /** Selects runs that are active or finished since this time. */
   readonly sinceMs: number | null;
-  /** Ended by then; null: open ones too. */
+  /** Selects runs that finished by this time, which excludes active runs. */
   readonly untilMs: number | null;
   readonly job: string | null;
-  /** Part of the name or display name of the job, in any case; '': any. */
+  /** Case-insensitive substring of the job's name or display name; '' matches all. */
   readonly text: string;
-  /** Of each job the newest one alone. */
+  /** Return only the newest run of each job. */
   readonly isByJob: boolean;
-  /** Name of a node that it was given to. */
+  /** Name of a node that the run was assigned to. */
   readonly node: string | null;
-  /** Absent: any, or none. */
+  /** Deduplication key. */
   readonly key?: string;
-  /** Of its job. */
+  /** Job labels. */
   readonly metadata: Readonly<Record<string, string>>;
   readonly limit: number;
   readonly cursor: RunPlace | null;
@@ -44,28 +44,28 @@ export interface RunFilter extends OfJobs {
 
 export interface RunsPage {
   readonly items: readonly ListedRun[];
-  /** Where the next page begins; null: there is nothing more. */
+  /** Null on the last page. */
   readonly next: RunPlace | null;
-  /** Of a list without further pages: there may be more. */
+  /** For a list without paging: there may be more runs. */
   readonly isCut?: boolean;
 }
 
 interface Found {
   readonly place: RunPlace;
-  /** What the index says of a run that has ended, which spares the look at those that are not asked for. */
+  /** The state from the index of finished runs, which saves reading runs that do not match. */
   readonly state?: RunRow['state'];
-  /** Runs before it that are not asked for. */
+  /** Non-matching runs skipped before this one. */
   readonly skipped?: number;
-  /** It is not asked for either. */
+  /** This row does not match either; it only provides a cursor. */
   readonly isPassed?: true;
 }
 
-/** Rows that one page reads. A page that comes to this bound is short, and says where to go on. */
+/** Rows scanned per page. A page that hits this limit is short, but has a cursor. */
 const ROWS_MAX = 20_000;
 const ROWS_PER_SCAN = 1_000;
 const ROWS_PER_TURN = 200;
 
-/** With the number of rows that were read. Undefined where there is no job of the name that is asked for. */
+/** Also returns the number of rows read. Undefined if the filter names an unknown job. */
 export async function listRuns(
   reader: DiskReader,
   filter: RunFilter,
@@ -95,7 +95,7 @@ export async function listRuns(
   return { items, next: null, rows };
 }
 
-/** There may be a million delayed ones. */
+/** Selects the active and finished lists. Delayed runs are omitted by default, since there may be a million. */
 const LISTED: readonly RunState[] = ['pending', 'succeeded'];
 
 function listOf(state: RunState): RunPlace['list'] {
@@ -105,7 +105,7 @@ function listOf(state: RunState): RunPlace['list'] {
 
 interface Wanted extends Pick<RunFilter, 'sinceMs' | 'untilMs' | 'states' | 'key'> {
   readonly list: RunPlace['list'];
-  /** Of one job; null: of all. */
+  /** Null for all jobs. */
   readonly uid: string | null;
   readonly after: RunPlace | null;
 }
@@ -122,18 +122,18 @@ function runsFrom(reader: DiskReader, wanted: Wanted): AsyncIterable<Found> {
   return uid === null ? endedRuns(reader, wanted) : endedRunsOf(reader, uid, wanted);
 }
 
-/** By the time since which each waits or runs. Their number is bounded by slots and `pending-runs`. */
+/** Ordered by when each started waiting or running. Their number is bounded by slots and `pending-runs`. */
 async function* openRuns(reader: DiskReader, uid: string | null, after: RunPlace | null): AsyncIterable<Found> {
   const since = new Map<string, number>();
   const note = (run: string, atMs: number) => since.set(run, Math.max(since.get(run) ?? 0, atMs));
-  // Ids begin with the uid and a hyphen, which the full stop follows.
+  // IDs start with the UID and `-`, and `.` is the next character in ASCII.
   const [first, last] = uid === null ? ['', '~'] : [`${uid}-`, `${uid}.`];
   await reader.each<OpenRow>(`open/${first}`, `open/${last}`, ({ assignedMs }, key) => {
     const run = parseExecutionId(key.slice('open/'.length))?.run;
     if (run !== undefined) note(run, assignedMs);
   });
   await reader.each<WaitRow>(`wait/${first}`, `wait/${last}`, ({ run, fromMs }) => note(run, fromMs));
-  // What is queued behind other runs of its job has neither of those rows.
+  // A run queued behind other runs of its job has neither an `open/` nor a `wait/` row.
   let looks = 0;
   for (const own of new Set([...since.keys()].map((run) => partsOfRun(run)[0]))) {
     if (++looks % ROWS_PER_TURN === 0) await pause();
@@ -151,7 +151,7 @@ function isBefore(left: RunPlace, right: RunPlace): boolean {
   return left.at === right.at ? left.run > right.run : left.at > right.at;
 }
 
-/** These rows say nothing but the state: a handful of texts, each of which is decoded once. */
+/** These rows hold only the state, so the few distinct values are decoded once and cached. */
 function endedState(value: Uint8Array): RunRow['state'] {
   const text = Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('latin1');
   const state = endedStates.get(text) ?? decodeRow<EndedRow>(value).state;
@@ -162,7 +162,7 @@ function endedState(value: Uint8Array): RunRow['state'] {
 const endedStates = new Map<string, RunRow['state']>();
 const ENDED_TEXTS_MAX = 100;
 
-/** Of those that are not asked for the last of a page alone is told, so that the next page can begin there. */
+/** Also yields the last row of each scan even if it does not match, to provide a cursor. */
 export async function* endedRuns(
   reader: DiskReader,
   { after, sinceMs, untilMs, states }: Omit<Wanted, 'list' | 'uid'>,
@@ -187,7 +187,7 @@ export async function* endedRuns(
   }
 }
 
-/** Their places are numbers in the list of the job. */
+/** Here the cursor is a position in the job's own list. */
 async function* endedRunsOf(
   reader: DiskReader,
   uid: string,
@@ -204,7 +204,7 @@ async function* endedRunsOf(
   }
 }
 
-/** Asks for each job once. */
+/** Returns a predicate on run IDs that reads each job only once. */
 export function jobMatcher(
   reader: DiskReader,
   { metadata, text, fits }: Pick<RunFilter, 'metadata' | 'text' | 'fits'>,
@@ -227,11 +227,11 @@ export function jobMatcher(
 interface Looked {
   readonly item: ListedRun;
   readonly rows: number;
-  /** No attempt is open. */
+  /** No attempt is active. */
   readonly isIdle: boolean;
 }
 
-/** Undefined: it is no longer kept, or its job was deleted. */
+/** Undefined if the run was pruned or its job was deleted. */
 export function lookAt(reader: DiskReader, run: string): Looked | undefined {
   const [uid, key] = partsOfRun(run);
   const row = reader.get<RunRow>(keys.run(uid, key));
@@ -247,7 +247,7 @@ export function lookAt(reader: DiskReader, run: string): Looked | undefined {
   return { item: { run: runView(row), nodes, startedMs, tookMs, telling }, rows: 2 + executions.length, isIdle };
 }
 
-/** A run between two attempts is `running` too, though nothing of it runs. */
+/** Adds the retry time to a run that is between attempts, and so still `running`. */
 async function withNextTry(reader: DiskReader, { item, isIdle }: Looked): Promise<ListedRun> {
   const nextMs = isIdle ? await nextTryMs(reader, item.run) : null;
   return nextMs === null ? item : { ...item, nextTryMs: nextMs };

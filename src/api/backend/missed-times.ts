@@ -1,9 +1,9 @@
 /**
- * The nominal times of a job that did not run, as its record has them: each by the schedule of its own generation, whatever the job says
- * now. Lists of missed times and backfills read nothing else, so a backfill runs what the list shows.
+ * Finds a job's scheduled times that did not run, each under the schedule that applied at the time. Both the list of
+ * missed times and backfills use this, so a backfill runs exactly what the list shows.
  *
- * A child has no times of its own, but successes of its parent that started no run. One run makes up for all before it, so only the
- * newest success counts.
+ * A dependent job has no scheduled times, only parent successes that started no run. One run catches up on all of them,
+ * so only the latest counts.
  */
 import type { NamedTimes } from '../../jobs/catch-up.ts';
 import type { FireReason, MissedKind } from '../../jobs/fire.ts';
@@ -25,7 +25,7 @@ export interface MissedRange {
   readonly fromMs: number;
   readonly toMs: number;
   readonly also: readonly MissedKind[];
-  /** So many times are named one by one, the newest. */
+  /** How many of the latest times to list individually. */
   readonly timesMax: number;
 }
 
@@ -33,10 +33,10 @@ export interface MissedStretch {
   readonly firstMs: number;
   readonly lastMs: number;
   readonly count: number;
-  /** `lost`: its run began, and was lost with its node. */
+  /** `lost` means that the run started but was lost with its node. */
   readonly outcome: 'missed' | 'skipped' | 'lost';
   readonly reason: FireReason;
-  /** The log index of the outcome; null: the run tells. */
+  /** The log index of the outcome; null if it was derived from the run. */
   readonly index: number | null;
 }
 
@@ -44,15 +44,15 @@ export interface MissedTimes {
   /** Newest first, as are `times`. */
   readonly stretches: readonly MissedStretch[];
   readonly times: readonly number[];
-  /** How many there are of each kind that was not asked for. */
+  /** Counts of the kinds that were not requested. */
   readonly others: Readonly<Record<MissedKind, number>>;
-  /** Parents (`after`) that have not ended as the job needs since the day of the newest time began. */
+  /** Parents in `after` without the required outcome since the start of the latest time's day. */
   readonly lackingParents: readonly string[];
 }
 
 interface Found extends MissedStretch {
   readonly kind: MissedKind | 'missed';
-  /** Null: no schedule names its times, and the last one stands for all. */
+  /** The schedule that generated the times. Null if there is none, in which case the last time represents all. */
   readonly reading: NamedTimes | null;
 }
 
@@ -77,7 +77,7 @@ export async function readMissed(
     const stretch = { firstMs, lastMs, count, outcome, reason, index, kind, reading } as const;
     found.push(...within(stretch, fromMs, toMs));
   }
-  // A run that was lost counts as an error. Clocks of nodes may differ.
+  // Lost runs count as errors. Allow an hour for clock skew between nodes.
   const isAnyLost = lastErrorMs !== null && lastErrorMs + HOUR_MS >= fromMs;
   if (found.length === 0 && !isAnyLost) return NOTHING;
   const { backfilled, lost } = await readRuns(reader, row, fromMs, toMs);
@@ -98,7 +98,7 @@ export async function readMissed(
   };
 }
 
-/** A time without a reading had its parents: its run began, or they started it. */
+/** Times without a schedule are ignored: their run started, or a parent triggered them. */
 function lackingParents({ job }: JobRow, arrived: StatusRow['arrived'], stretches: readonly Found[]) {
   const newest = stretches.find(({ reading }) => reading !== null);
   if (!newest?.reading || job.after === null || !startsBy(job).isScheduled) return [];
@@ -115,7 +115,7 @@ const NOTHING: MissedTimes = {
   lackingParents: [],
 };
 
-/** Undefined: the time ran, may still run, or a backfill has made up for it or does so now. */
+/** Undefined if the time ran, may still run, or has been or is being backfilled. */
 function kindOf({ outcome, reason, isMadeUp, fills }: FireRow): Found['kind'] | undefined {
   if (isMadeUp === true || fills !== undefined || outcome === 'ran' || outcome === 'open') return undefined;
   if (reason === 'paused' || reason === RESTORED) return reason;
@@ -130,7 +130,7 @@ function within(stretch: Found, fromMs: number, toMs: number): readonly Found[] 
     : part(stretch, Math.max(fromMs, firstMs), Math.min(toMs, lastMs));
 }
 
-/** `leftOut`: in the order of time. */
+/** `leftOut` must be in ascending order. */
 function without(stretch: Found, leftOut: readonly number[]): readonly Found[] {
   const { firstMs, lastMs, reading } = stretch;
   if (reading === null) return leftOut.includes(lastMs) ? [] : [stretch];
@@ -159,7 +159,7 @@ function timesIn(stretches: readonly Found[], timesMax: number): readonly number
   return times;
 }
 
-/** Times that a backfill runs or has run, and times whose run was lost with its node, each in the order of time. */
+/** Returns the backfilled times and the times whose run was lost, each in ascending order. */
 async function readRuns(reader: DiskReader, { uid }: JobRow, fromMs: number, toMs: number) {
   const backfilled = new Set<number>();
   const lost = new Set<number>();
@@ -167,7 +167,7 @@ async function readRuns(reader: DiskReader, { uid }: JobRow, fromMs: number, toM
     if (atMs !== null && atMs >= fromMs && atMs <= toMs) times.add(atMs);
   };
   for await (const run of runsOfJob(reader, uid)) {
-    // No run ends before its time.
+    // A run never finishes before its scheduled time.
     if (run.finishedMs !== null && run.finishedMs < fromMs) break;
     if (run.cause === CAUSE.backfill && run.state !== 'missed') note(backfilled, run.scheduledAtMs);
     else if (isLost(reader, uid, run)) note(lost, ledgerTimeOf(run));
@@ -176,7 +176,7 @@ async function readRuns(reader: DiskReader, { uid }: JobRow, fromMs: number, toM
   return { backfilled: inOrder(backfilled), lost: inOrder(lost) };
 }
 
-/** On one of its nodes at least, and no other attempt followed there. */
+/** Whether an attempt was lost on some node and not retried there. */
 function isLost(reader: DiskReader, uid: string, run: RunRow): boolean {
   if (run.state !== 'failed' && run.state !== 'partially-failed') return false;
   const attempts = executionsOf(reader, uid, run);

@@ -1,4 +1,4 @@
-/** One nominal time of a job as the rows tell of it: its outcome and its run, or which times are nearest where there is none. */
+/** Looks up one scheduled time of a job: its outcome and run, or the nearest scheduled times if it is not one. */
 import { nextInstant, previousInstant } from '../../jobs/next.ts';
 import { verdictAt } from '../../jobs/timeline.ts';
 import type { Schedules } from '../../scheduler/leader/schedules.ts';
@@ -11,20 +11,20 @@ import type { StatusRow } from '../../scheduler/state/status-row.ts';
 import type { DiskReader } from './disk-reader.ts';
 
 export interface NominalTime {
-  /** Null: nothing was asked for, and none of its times has an outcome yet. */
+  /** Null if no time was requested and none has an outcome yet. */
   readonly atMs: number | null;
-  /** `undecided`: it names this instant, and has no outcome yet. If it will be skipped by then, `reason` says why. */
+  /** `undecided` is a scheduled time without an outcome yet. If it will be skipped, `reason` says why. */
   readonly outcome: FireRow['outcome'] | 'undecided' | 'not-due';
   readonly reason: FireRow['reason'];
-  /** A backfill has made up for it. */
+  /** The time has been backfilled. */
   readonly isMadeUp?: true;
   readonly run: FinishedRun | null;
-  /** Its neighbours, where there are any. */
+  /** The adjacent scheduled times, if any. */
   readonly previousMs: number | null;
   readonly nextMs: number | null;
 }
 
-/** `askedMs`: the begin of a second; null: the newest that has an outcome. `@at` may name a time within a second. */
+/** `askedMs` selects a whole second, since `@at` can fall within one. Null selects the latest time with an outcome. */
 export async function readNominalTime(
   reader: DiskReader,
   schedules: Schedules,
@@ -51,7 +51,7 @@ export async function readNominalTime(
     const found = { atMs, outcome, reason, run: runAt(reader, uid, atMs), previousMs, nextMs };
     return isMadeUp ? { ...found, isMadeUp } : found;
   }
-  // The present generation has named its times since it began; what was before it had no schedule, or another one.
+  // The current schedule applies only since it was set; earlier times had another schedule or none.
   const isUndecided = isNamed && atMs > Math.max(cursorMs, row.openedMs);
   const lastMs = previousMs !== null && previousMs > row.openedMs ? previousMs : (fire?.lastMs ?? null);
   if (!isUndecided) return { ...NOT_DUE, atMs, previousMs: lastMs, nextMs };
@@ -64,14 +64,14 @@ export async function readNominalTime(
 const SECOND_MS = 1_000;
 const NOT_DUE = { outcome: 'not-due', reason: '', run: null, previousMs: null } as const;
 
-/** The newest stretch that begins at an instant or before it. */
+/** The latest fire row that starts at or before `atMs`. */
 async function fireBefore(reader: DiskReader, uid: string, atMs: number): Promise<FireRow | undefined> {
   const to = keys.fire(uid, Math.min(atMs + 1, 999_999_999_999_999));
   const [found] = await reader.page(keys.fire(uid, 0), to, 1, true);
   return found && reader.get<FireRow>(found.key);
 }
 
-/** Null: there was none, or it is no longer kept. */
+/** Null if there was no run or it has been pruned. */
 function runAt(reader: DiskReader, uid: string, atMs: number): FinishedRun | null {
   const row = reader.get<RunRow>(keys.run(uid, `s${atMs}`));
   return row === undefined ? null : finishedRun(reader, uid, row);

@@ -1,7 +1,7 @@
 /**
- * Sends a trace of each run that has ended to a collector of OpenTelemetry. The leader does it, from the rows on disk, so while the
- * collector is away nothing piles up in memory. A new leader does not know how far the last one came: it begins with the runs of the
- * last seconds. Some traces are sent twice then, with the same ids, and those that have waited for longer never.
+ * Exports a trace of each finished run to an OpenTelemetry collector. The leader reads runs from disk, so nothing
+ * accumulates in memory while the collector is down. A new leader starts with the last few seconds of runs: some traces
+ * are then sent twice with the same IDs, and an older backlog is never sent.
  */
 import { messageOf } from '../../base/errors.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
@@ -16,12 +16,11 @@ import type { DiskReader } from './disk-reader.ts';
 import { attributesOf, spansOf } from './run-spans.ts';
 
 export interface TracesOptions {
-  /** That of OTLP over HTTP, without `/v1/traces`. */
+  /** The OTLP/HTTP base URL, without `/v1/traces`. */
   readonly endpoint: string;
-  /** The standard variables of OpenTelemetry say the rest. */
+  /** The standard `OTEL_*` variables configure the rest. */
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly version: string;
-  /** Its name. */
   readonly cluster: string;
   readonly reader: DiskReader;
   readonly isLeader: () => boolean;
@@ -32,18 +31,18 @@ export interface TracesOptions {
 }
 
 const PAUSE_MS = 1_000;
-/** After a failure the pause doubles, up to so many times the usual one, if the collector asks for no other. */
+/** Cap on the exponential backoff, in multiples of the export interval. */
 const PAUSES_MAX = 60;
-/** Of a collector that asks for a longer pause. */
+/** Cap on a delay that the collector requests. */
 const ASKED_MS_MAX = 60 * 60_000;
 const RUNS_PER_POST = 100;
 const POST_MS = 10_000;
-/** At the end of the node. */
+/** Timeout for the final export at shutdown. */
 const LAST_POST_MS = 1_000;
-/** More than a leader takes to send what has ended. */
+/** How far back a new leader starts; longer than the usual export delay. */
 const OVERLAP_MS = 5_000;
 
-/** Gives what sends the rest and ends it. */
+/** Returns a function that flushes the remaining traces and stops. */
 export function sendTraces(options: TracesOptions): () => Promise<void> {
   const sender = new TraceSender(options);
   let sending: Promise<void> | null = null;
@@ -67,7 +66,7 @@ class TraceSender {
   readonly #end = new AbortController();
   #place: EndedPlace | null = null;
   #failures = 0;
-  /** So many pauses pass before the next try. */
+  /** Intervals to skip before the next attempt. */
   #rest = 0;
   #hasToldOfRejected = false;
 
@@ -85,7 +84,7 @@ class TraceSender {
     return this.#rest >= 0;
   }
 
-  /** Never rejects: what could not be sent is in the next reading. */
+  /** Never rejects: unsent runs are read again next time. */
   async send(): Promise<void> {
     const { reader, isLeader, log } = this.#options;
     try {
@@ -110,7 +109,7 @@ class TraceSender {
     }
   }
 
-  /** Rejects where it is worth to try again. */
+  /** Rejects only on retryable errors. */
   async #post(runs: EndedPage['runs']): Promise<void> {
     const { post = askPost, metrics, log } = this.#options;
     const signal = AbortSignal.any([AbortSignal.timeout(POST_MS), this.#end.signal]);
@@ -135,7 +134,7 @@ class TraceSender {
     }
   }
 
-  /** The collector has taken the rest, and wants none of them again. */
+  /** Handles a partial success: the other spans were accepted, and none may be retried. */
   #noteRejected(answer: string): void {
     const { log, metrics } = this.#options;
     const { rejected, reason } = rejectedIn(answer);
@@ -165,14 +164,14 @@ class TraceSender {
 }
 
 const PATH = '/v1/traces';
-/** By the specification of OTLP over HTTP the same request may come again after these, and after no other status from 400 on. */
+/** The retryable statuses according to the OTLP/HTTP specification. */
 const PASSING = [429, 502, 503, 504];
 
 function isRefused(error: unknown): boolean {
   return error instanceof PostRefusal && error.status >= 400 && !PASSING.includes(error.status);
 }
 
-/** Numbers of 64 bits are texts in the JSON of protobuf. An answer in another form says nothing. */
+/** Protobuf JSON encodes 64-bit numbers as strings. A response in any other format is ignored. */
 function rejectedIn(answer: string): { readonly rejected: number; readonly reason: string } {
   try {
     const { partialSuccess } = JSON.parse(answer);
@@ -183,7 +182,7 @@ function rejectedIn(answer: string): { readonly rejected: number; readonly reaso
   }
 }
 
-/** `name=value,name=value`, with what has another meaning there as in an address. */
+/** Parses `name=value,name=value` with percent-encoding. */
 function readPairs(text: string): [string, string][] {
   return text.split(',').flatMap((part) => {
     const [, name = '', value = ''] = /^\s*([^=\s]+)\s*=\s*(.*?)\s*$/.exec(part) ?? [];
@@ -199,10 +198,10 @@ function decoded(text: string): string {
   }
 }
 
-/** How far somebody has read. */
+/** The exporter's position in the index of finished runs. */
 export interface EndedPlace {
   readonly sinceMs: number;
-  /** Runs that ended at that very time and have been read: others of the same time may still come. */
+  /** Runs already read that finished at exactly `sinceMs`; more with that time may follow. */
   readonly read: ReadonlySet<string>;
 }
 
@@ -212,7 +211,7 @@ interface EndedPage {
   readonly hasMore: boolean;
 }
 
-/** Runs that are no longer kept are left out. */
+/** Skips runs that have been pruned. */
 export async function readEnded(reader: DiskReader, place: EndedPlace, runsMax: number): Promise<EndedPage> {
   const rows = await reader.page(keys.ended(place.sinceMs, ''), 'ended0', runsMax + place.read.size);
   const source = reader.asSource();

@@ -5,7 +5,7 @@ import type { ExecutionRow, RunRow } from '../../scheduler/state/rows.ts';
 import type { ExecutionView } from '../../scheduler/state/views.ts';
 import type { DiskReader } from './disk-reader.ts';
 
-/** Undefined: there is none with this id, or no longer. */
+/** Reads an execution by ID. Undefined if it is unknown or has been pruned. */
 export function readExecution(reader: DiskReader, id: string): ExecutionView | undefined {
   const parts = parseExecutionId(id);
   const place = parts && parseRunId(parts.run);

@@ -1,4 +1,4 @@
-/** The fires of a job as clients see them: stretches that ran are shown instant by instant, the others as they are. */
+/** Lists a job's schedule outcomes. Ranges that ran are expanded into single times; others stay ranges. */
 
 import { runIdOf } from '../../jobs/ids.ts';
 import { previousInstant } from '../../jobs/next.ts';
@@ -15,13 +15,13 @@ export interface FireRange {
   readonly fromMs: number;
   readonly toMs: number;
   readonly limit: number;
-  /** The `next` of the page before: the first instant of its last item. */
+  /** The previous page's `next`, which is the first time of its last item. */
   readonly cursor: string | null;
-  /** What is older than `limit` items is told too, in stretches of equal outcome; of those as many again at most. */
+  /** After `limit` items, adds up to `limit` more as collapsed ranges of equal outcome. */
   readonly isFolding?: boolean;
 }
 
-/** Runs that no nominal time has made: by hand, after a parent, or for a past time. Of the newest `limit` runs of the job. */
+/** Finds the manual, dependent and backfill runs among the job's newest `limit` runs. */
 export async function unplannedRuns(
   reader: DiskReader,
   { uid }: JobRow,
@@ -89,7 +89,7 @@ function* itemsOf(
     yield run?.lack === undefined ? view : { ...view, lack: run.lack };
     return;
   }
-  // No schedule names the instants, and the list of runs has the runs.
+  // Parent triggers have no scheduled times; their runs appear in the run list.
   if (fire.isTrigger === true) return;
   const reading = schedules.timesOf(reader, row, fire.generation);
   let instantMs: number | null =
@@ -121,7 +121,7 @@ function runAt(reader: DiskReader, uid: string, nominalMs: number): Pick<FireVie
   return { run: runIdOf(uid, CAUSE.schedule, nominalMs), latenessMs, ...ended };
 }
 
-/** Start of the first attempt that did start, after the nominal time. */
+/** The delay from the scheduled time to the first attempt that started. */
 function latenessOf(reader: DiskReader, uid: string, run: RunRow, nominalMs: number): number | null {
   const key = `s${nominalMs}`;
   if (!(isFinished(run.state) || run.hasStarted)) return null;

@@ -1,19 +1,19 @@
-/** The versions of a job: the present one, and those that changes and deletions have kept. */
+/** Reads the current and retained earlier versions of a job. */
 import { fullJob, type Job } from '../../jobs/job.ts';
 import { keys } from '../../scheduler/state/row-keys.ts';
 import type { JobRow, NameRow } from '../../scheduler/state/rows.ts';
 import { type Mark, madeBy, type VersionRow, type VersionsRow } from '../../scheduler/state/versions.ts';
 import type { DiskReader } from './disk-reader.ts';
 
-/** `index`: of the entry that made it, which is its number for clients. */
+/** `index` is the log index that created the version, which clients use as its number. */
 export interface VersionView extends Mark {
   readonly job: Job;
   readonly isCurrent: boolean;
-  /** The job was deleted then. */
+  /** Set if this version ended with the job's deletion. */
   readonly deleted?: Mark;
 }
 
-/** The newest first; empty: there is no such job, nor was there one lately. */
+/** Newest first. Empty unless the job exists or was recently deleted. */
 export function readVersions(reader: Pick<DiskReader, 'get'>, name: string): readonly VersionView[] {
   const uid = reader.get<NameRow>(keys.name(name))?.uid;
   const row = uid === undefined ? undefined : reader.get<JobRow>(keys.job(uid));

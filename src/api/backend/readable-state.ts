@@ -1,6 +1,6 @@
 /**
- * When the rows on disk are fit to be read. After a start they lack what the log has beyond the last entry that this server knew to be
- * committed: jobs would seem to be lost until somebody leads and confirms the rest.
+ * Decides when the state on disk may be read. After a restart it lacks the log entries not yet known to be committed,
+ * so jobs would appear lost until a leader confirms them.
  */
 import type { ActorRef } from '../../actors/actor.ts';
 import { CodedError } from '../../base/errors.ts';
@@ -11,15 +11,15 @@ import { awaitStored } from './await-stored.ts';
 import type { DiskReader } from './disk-reader.ts';
 
 export interface ReadableStateOptions {
-  /** The state actor: answers reads once the disk has what is applied. */
+  /** The state actor, which responds once everything applied is on disk. */
   readonly state: ActorRef<StateMessage, StoredAnswer>;
   readonly reader: DiskReader;
   readonly clock: Clock;
-  /** False on a server that was removed, until it stops: its state is old, and nobody mends that. */
+  /** False on a removed server that is still running. Its state is stale and will not be updated. */
   readonly isMember: () => boolean;
 }
 
-/** Servers that start together have a leader sooner. Later reads show what there is. */
+/** How long after start-up reads wait for a leader. Servers that start together elect one sooner. */
 const START_MS = 5_000;
 const LOOK_MS = 50;
 const REMOVED = 'the other servers do not count this one among them, so what it has is old: ask another server';
@@ -35,7 +35,7 @@ export class ReadableState {
     this.#startedMs = options.clock.monotonic();
   }
 
-  /** Waits as the first reads after a start do: until a leader has confirmed the state, or none has come in time. */
+  /** After start-up, waits until a leader has confirmed the state or `START_MS` has passed. */
   async started(): Promise<void> {
     this.mustBeMember();
     if (!this.#isConfirmed) await this.confirm();
@@ -45,7 +45,7 @@ export class ReadableState {
     if (!this.#options.isMember()) throw new CodedError('no-leader', REMOVED);
   }
 
-  /** Waits for all that this server has applied or, if linearizable, for all that was acknowledged anywhere. Gives its index. */
+  /** Waits until all applied entries, or all acknowledged ones if linearizable, are on disk. Returns the index. */
   async stored(isLinearizable: boolean): Promise<number> {
     this.mustBeMember();
     const { state, reader, clock } = this.#options;
@@ -56,7 +56,7 @@ export class ReadableState {
     return awaitStored(state, reader, clock, isLinearizable);
   }
 
-  /** Gives the index of the newest state; undefined if nobody leads. */
+  /** Returns the confirmed index, or undefined if there is no leader. */
   confirm(): Promise<number | undefined> {
     this.#confirming ??= this.#confirm().finally(() => {
       this.#confirming = undefined;

@@ -1,10 +1,10 @@
-/** Runs are listed so: those that begin later if they are asked for, then what waits or runs, then what has ended. */
+/** The sections of the run list, in order: delayed (only on request), active, finished. */
 export const RUN_LISTS = ['delayed', 'open', 'ended'] as const;
 
-/** Where a page of the list of all runs ends: behind this run. */
+/** A cursor into the list of all runs. The next page starts after this run. */
 export interface RunPlace {
   readonly list: (typeof RUN_LISTS)[number];
-  /** Digits of equal length by which runs are in order: a time in ms, or the number in the list of one job. */
+  /** Zero-padded sort key: a time in ms, or a position in one job's list. */
   readonly at: string;
   readonly run: string;
 }

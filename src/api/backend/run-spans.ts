@@ -1,5 +1,5 @@
 /**
- * A run as a trace of OpenTelemetry, in the JSON of OTLP: one span from due to done, and one below it for each attempt.
+ * Converts a run to an OpenTelemetry trace in OTLP JSON: a root span for the run, and a child span per attempt.
  *
  *   backup    due ├──── placed ─ started ─────────────────────────┤ ended
  *   attempt 1     │       ├─── started ───┤ failed
@@ -29,14 +29,14 @@ export interface Attribute {
   readonly value: { readonly stringValue: string } | { readonly intValue: string };
 }
 
-/** Numbers of the protocol. */
+/** OTLP enum values. */
 const INTERNAL = 1;
 const OK = 1;
 const ERROR = 2;
 
 export function spansOf({ run, executions }: Pick<FinishedRun, 'run' | 'executions'>): Span[] {
   const traceId = traceIdOf(run.id);
-  // The time that a backfill makes up for may be months ago.
+  // A backfill's scheduled time may be months ago, so its span starts when it was created.
   const dueMs = run.cause === 's' ? (run.scheduledAtMs ?? run.createdMs) : run.createdMs;
   const assigned = executions.map(({ assignedMs }) => assignedMs);
   const started = executions.flatMap(({ startedMs }) => startedMs ?? []);
@@ -58,7 +58,7 @@ export function spansOf({ run, executions }: Pick<FinishedRun, 'run' | 'executio
   return [whole, ...executions.map((execution) => attemptSpan(execution, whole))];
 }
 
-/** Nodes date what they do by clocks of their own, so a span may seem to end before it began. */
+/** Nodes use their own clocks, so an attempt may appear to end before it started. */
 function attemptSpan(execution: ExecutionView, { traceId, spanId }: Span): Span {
   const { id, job, attempt, nodeName, assignedMs, startedMs, finishedMs, state, reason, exitCode, signal } = execution;
   return {
@@ -94,7 +94,7 @@ function statusOf(outcome: string, reason: string): Span['status'] {
   return outcome === 'succeeded' ? { code: OK } : { code: ERROR, message: reason === '' ? outcome : reason };
 }
 
-/** Null and undefined ones are left out. */
+/** Omits null and undefined values. */
 export function attributesOf(values: Readonly<Record<string, string | number | null | undefined>>): Attribute[] {
   return Object.entries(values).flatMap(([key, value]) => {
     if (value === null || value === undefined) return [];
@@ -102,7 +102,7 @@ export function attributesOf(values: Readonly<Record<string, string | number | n
   });
 }
 
-/** More digits than a number has. */
+/** A string, because the value exceeds 2^53. */
 function nanos(ms: number): string {
   return `${Math.round(ms)}000000`;
 }

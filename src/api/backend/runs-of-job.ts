@@ -1,4 +1,4 @@
-/** The runs of one job, as its rows lead from one to the next. */
+/** Iterates over the runs of one job. */
 import { pause } from '../../base/system-clock.ts';
 import { keptRuns } from '../../scheduler/state/reader.ts';
 import { decodeRow } from '../../scheduler/state/row-bytes.ts';
@@ -9,7 +9,7 @@ import type { DiskReader } from './disk-reader.ts';
 
 const ROWS_PER_TURN = 200;
 
-/** The open ones, then the finished ones, each newest first. */
+/** Active runs, then finished runs, each newest first. */
 export async function* runsOfJob(reader: DiskReader, uid: string): AsyncIterable<RunRow> {
   const status = reader.get<StatusRow>(keys.status(uid));
   if (status === undefined) return;
@@ -28,7 +28,7 @@ async function* openRunsOf(reader: DiskReader, uid: string, { openHead }: Status
   }
 }
 
-/** With the number of each in the job's list, all below `before`. */
+/** Yields the finished runs numbered below `before` in the job's list, with their numbers. */
 export async function* finishedRuns(
   reader: DiskReader,
   uid: string,
@@ -42,10 +42,10 @@ export async function* finishedRuns(
   }
 }
 
-/** Of a run on more nodes that wait to try again, only so many are looked at. */
+/** Pending retries examined per run. */
 const WAITS_MAX = 1_000;
 
-/** When the next attempt of a run may begin that waits to be tried again; null: it does not wait. */
+/** The earliest time of a run's pending retry, or null if there is none. */
 export async function nextTryMs(
   reader: DiskReader,
   { id, state }: Pick<RunRow, 'id' | 'state'>,

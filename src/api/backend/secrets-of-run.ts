@@ -8,7 +8,7 @@ import { keys } from '../../scheduler/state/row-keys.ts';
 import type { JobRow, RunRow } from '../../scheduler/state/rows.ts';
 import type { DiskReader } from './disk-reader.ts';
 
-/** The values that a run was given, for whoever takes it over and must hide them in what it prints. */
+/** Returns the secret values that a run uses, so that a node that takes it over can mask them in its output. */
 export function secretsOfRun(reader: DiskReader, run: string, box: SecretOpener | undefined): readonly string[] {
   const [uid, key] = partsOfRun(run);
   const job = reader.get<JobRow>(keys.job(uid));

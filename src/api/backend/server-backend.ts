@@ -1,4 +1,4 @@
-/** The real backend: calls go to the actor that finds the leader, reads to the state on disk. */
+/** The production backend. Writes go to the actor that forwards them to the leader; reads use the state on disk. */
 
 import type { ActorRef } from '../../actors/actor.ts';
 import { askPromise } from '../../actors/ask.ts';
@@ -59,37 +59,36 @@ import { WaitingRuns } from './waiting-runs.ts';
 interface ServerBackendOptions extends ReadableStateOptions {
   readonly cluster: string;
   readonly clusterUuid: string;
-  /** Of this build. */
   readonly version: string;
   readonly schedules: Schedules;
   readonly changes: ChangeFeed;
   readonly names: JobNames;
-  /** Takes writes and changes of the servers. */
+  /** Handles submissions and membership changes. */
   readonly calls: ActorRef<CallsMessage, CallsAnswer>;
-  /** nodeIds by the configuration in force here. */
+  /** Node IDs in this server's current Raft configuration. */
   readonly servers: () => readonly string[];
-  /** Servers that were heard and belong to no cluster. */
+  /** Discovered servers that belong to no cluster. */
   readonly waitingServers: () => readonly KnownServer[];
-  /** Names a server that has no row yet, as in the first moments of a cluster. */
+  /** The name of a server that has no row yet, as in a newly formed cluster. */
   readonly heardName: (node: string) => string | undefined;
-  /** The newest progress heard, for answers that cannot wait. */
+  /** The latest progress report, available synchronously. */
   readonly progressNow: () => Progress;
-  /** From the output store of this server. */
+  /** Reads from the local output store. */
   readonly readOutput: (execution: string) => Uint8Array | undefined;
-  /** The output actor: finds what other servers keep. Null: there are none. */
+  /** The output actor, which fetches output from other nodes. Null if there are none. */
   readonly outputs: ActorRef<OutputMessage, OutputAnswer> | null;
   readonly checks: () => HealthView['checks'];
   readonly metrics: () => Promise<string>;
 }
 
 const SUBMIT_MS = 15_000;
-/** Longer than a change of the servers waits for a leader and for its answer. */
+/** Longer than a membership change's own timeouts for finding a leader and getting its response. */
 const MEMBERSHIP_MS = 15_000;
-/** Whoever is asked to answer within a time does; this is for one that does not. */
+/** Grace period on top of an actor's own timeout, in case it never responds. */
 const LATE_MS = 200;
 const PART_LATE_MS = 3_000;
 const BACKUPS_MAX = 2;
-/** What has ended has its output stored by now, or never will. */
+/** Do not wait: a finished execution's output is stored by now, or never will be. */
 const BACKUP_SEARCH = { forMs: 1_000, waitMs: 0 };
 
 export class ServerBackend implements Backend {
@@ -109,7 +108,7 @@ export class ServerBackend implements Backend {
     const { reader, changes, progressNow, cluster, clock, state } = options;
     this.#freshness = new Freshness({
       clock,
-      // Any name will do: unlike other reads, that of a job waits for no disk.
+      // Any name will do: unlike other reads, a job read does not wait for a flush.
       confirm: () =>
         readJob(state, '', true).then(
           () => true,
@@ -132,16 +131,16 @@ export class ServerBackend implements Backend {
     return answer.finished === undefined ? answer.result : { ...answer.result, finished: answer.finished };
   }
 
-  /** Before anybody asks. Where it fails, the first question tries again and says so. */
+  /** Warms up before the first request. On failure, the first request retries and reports the error. */
   readAhead(): void {
-    // Once the leader is lost, the first read would wait for another one.
+    // Confirm now: if the leader were lost later, the first read would wait for a new one.
     this.#state.confirm().catch(() => {});
     this.#freshness.watch();
-    // What lists of jobs are chosen by: of 100,000 jobs that takes seconds.
+    // Loading the job index takes seconds with 100,000 jobs.
     this.#jobIndex.entries(0).catch(() => {});
   }
 
-  /** Before the state on disk is closed. */
+  /** Call before closing the storage. */
   close(): void {
     this.#freshness.close();
     this.#jobIndex.close();
@@ -171,7 +170,7 @@ export class ServerBackend implements Backend {
     const parts = parseRunId(run);
     const row = parts && this.#reader.get<RunRow>(keys.run(parts.uid, `${parts.cause}${parts.key}`));
     const found = parts && row && finishedRun(this.#reader, parts.uid, row);
-    // The rows of a deleted job go bit by bit.
+    // A deleted job's runs are removed gradually, so they may outlive it.
     if (found === undefined || found.job === null) return undefined;
     const tried = { run: await this.#waiting.withRun(found.run), nextTryMs: await nextTryMs(this.#reader, found.run) };
     return { ...found, ...tried, index };
@@ -181,7 +180,7 @@ export class ServerBackend implements Backend {
     const outcome = await askPromise(this.#options.calls, { type: 'await-run', run, waitMs }, waitMs + LATE_MS);
     if (outcome.type === 'failed') return undefined;
     const { finished, index } = outcome.answer as WaitAnswer;
-    // The rows of a deleted job go bit by bit.
+    // A deleted job's runs are removed gradually, so they may outlive it.
     return finished?.job ? { ...finished, job: finished.job, index } : undefined;
   }
 
@@ -443,7 +442,7 @@ export class ServerBackend implements Backend {
     return rows;
   }
 
-  /** Undefined where there is no such job, or nothing of it that is asked for. */
+  /** Undefined if the job does not exist or `read` finds nothing. */
   async #ofJob<Found extends object>(
     name: string,
     read: (row: JobRow) => Found | undefined | Promise<Found | undefined>,

@@ -1,6 +1,6 @@
 /**
- * Metrics that the rows of the state have: messages, waiting runs, nodes and, if the operator asks for them, single jobs. The leader alone
- * shows nodes and jobs, so that each series stands once, and a new leader goes on with the same values.
+ * Metrics derived from the replicated state: notifications, waiting runs, nodes and, optionally, individual jobs. Only
+ * the leader exports node and job series, so each appears once and keeps its value after a failover.
  */
 import { pause } from '../../base/system-clock.ts';
 import type { Sample, SeriesSets } from '../../base/telemetry.ts';
@@ -20,15 +20,15 @@ interface StateMetricsOptions {
   readonly clock: Pick<Clock, 'now'>;
   readonly metrics: SeriesSets;
   readonly isLeader: () => boolean;
-  /** Jobs with series of their own, the first by name. */
+  /** How many jobs get their own series, in name order. */
   readonly jobsMax: number;
-  /** Whether they have those of Dkron too. */
+  /** Also export the job series under Dkron's metric names. */
   readonly hasDkronNames: boolean;
 }
 
-/** Of the run of a job that ended last. */
+/** Cached data about a job's last finished run. */
 interface LastRun {
-  /** The number that the next run to end will have: as long as it stays, so does this. */
+  /** The job's `finishedNext`. The entry is valid while that is unchanged. */
   readonly nextNumber: number;
   readonly tookMs: number | null;
 }
@@ -38,7 +38,7 @@ interface JobFigures {
   readonly last: LastRun;
 }
 
-/** Null: the job has no such series yet. */
+/** Each function returns null if the job has no value yet. */
 const OF_JOBS: Readonly<Record<string, (job: JobFigures) => Sample | null>> = {
   carillon_job_status: ({ status: { status } }) => (status === '' ? null : { labels: { status }, value: 1 }),
   carillon_job_last_success_timestamp_seconds: ({ status: { lastSuccessMs } }) => inSeconds(lastSuccessMs),
@@ -60,7 +60,7 @@ export class StateMetrics {
     this.#options = options;
   }
 
-  /** Before each reading of the metrics. */
+  /** Called before each scrape. */
   async refresh(): Promise<void> {
     const { reader, clock, metrics, isLeader, jobsMax } = this.#options;
     const nodes = isLeader() ? await this.#nodes() : [];
@@ -74,17 +74,17 @@ export class StateMetrics {
     for (const [name, samples] of jobs) metrics.replace(name, samples);
   }
 
-  /** By each server: a counter without labels would show 0 on those that do not lead, and rise when they do. */
+  /** Every server exports these: an unlabelled counter would otherwise read 0 on followers and jump on failover. */
   #showMessages(): void {
     const { reader, metrics } = this.#options;
     const { messages } = reader.get<MetaRow>(keys.meta) ?? {};
     metrics.replace('carillon_messages_due', [{ labels: {}, value: messages?.due ?? 0 }]);
-    // They are numbered from the first that was ever given up.
+    // Abandoned notifications are numbered consecutively, so the next number is the total.
     const undelivered = messages?.undeliveredNext ?? 0;
     metrics.replace('carillon_messages_undelivered_total', [{ labels: {}, value: undelivered }]);
   }
 
-  /** By logged time, which the tries of messages move on. */
+  /** Measured in log time, which delivery attempts keep advancing. */
   async #oldestMessageSeconds(): Promise<number> {
     const { reader } = this.#options;
     const { messages, loggedMs = 0 } = reader.get<MetaRow>(keys.meta) ?? {};
@@ -96,7 +96,7 @@ export class StateMetrics {
     return (loggedMs - oldestMs) / 1_000;
   }
 
-  /** Without nodes that have left in order, and without former lives of a name. */
+  /** Omits nodes that shut down gracefully, and earlier incarnations of a live node. */
   async #nodes(): Promise<Sample[]> {
     const rows: NodeRow[] = [];
     await this.#options.reader.each<NodeRow>('node/', 'node0', (row) => {

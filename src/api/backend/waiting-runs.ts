@@ -1,4 +1,6 @@
-/** Since when runs wait for a place: a free slot, a node, or units of a shared limit. A retry waits from the end of its delay on. */
+/**
+ * Computes how long runs have waited for a slot, a node or a shared limit. A retry waits from the end of its backoff.
+ */
 import type { Clock } from '../../base/time.ts';
 import { causeOfRun, partsOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
@@ -10,8 +12,8 @@ import type { DiskReader } from './disk-reader.ts';
 import { nextTryMs } from './runs-of-job.ts';
 
 /**
- * One answer may ask for many jobs one by one, so the waits are read once for a state, and again after this, since a retry begins to wait
- * without an entry. With very many waits the same is used for longer, whatever has changed.
+ * One response may ask about many jobs, so the waits are cached per applied index. The cache also expires, because a
+ * retry starts waiting without a log entry. With many waits, it is reused for longer regardless of changes.
  */
 const KEPT_MS = 1_000;
 const MANY_WAITS = 1_000;
@@ -46,7 +48,7 @@ export class WaitingRuns {
     return { ...view, waitingSinceMs: sinceMs && sinceMs <= this.#clock.now() ? sinceMs : null };
   }
 
-  /** By the uids of their jobs. */
+  /** Keyed by job UID. */
   #oldestByJob(): Promise<ReadonlyMap<string, number>> {
     const { waits = 0, appliedIndex: index = 0 } = this.#reader.get<MetaRow>(keys.meta) ?? {};
     if (waits === 0) return Promise.resolve(new Map());
@@ -59,7 +61,7 @@ export class WaitingRuns {
   }
 }
 
-/** How long the oldest run has waited. Backfills wait for their turn, and what a pause holds for its end: they do not count. */
+/** The longest current wait, excluding backfills and runs held back by a pause. */
 export async function oldestWaitMs(reader: DiskReader, nowMs: number): Promise<number> {
   if ((reader.get<MetaRow>(keys.meta)?.waits ?? 0) === 0) return 0;
   const source = reader.asSource();
@@ -75,7 +77,7 @@ export async function oldestWaitMs(reader: DiskReader, nowMs: number): Promise<n
   return nowMs - oldestMs;
 }
 
-/** By the uids of jobs. A wait that an entry below level 3 has written does not say since when. */
+/** Keyed by job UID. Wait rows written below feature level 3 have no start time. */
 async function oldestWaits(reader: DiskReader, nowMs: number): Promise<ReadonlyMap<string, number>> {
   const oldest = new Map<string, number>();
   await reader.each<WaitRow>('wait/', 'wait0', ({ run, fromMs }) => {

@@ -3,7 +3,7 @@ import { http } from '../../base/system-http.ts';
 import { writeJson } from '../json-text.ts';
 import { PROBLEM_TYPE, problem } from '../problem.ts';
 
-/** What is broken before there is a request: written by hand, then the connection ends. */
+/** Handles errors that occur before a request is parsed: writes a raw response and closes the connection. */
 export function answerBroken(error: Error & { code?: string }, socket: Socket): void {
   if (error.code === 'ECONNRESET' || !socket.writable) {
     socket.destroy();
@@ -19,7 +19,7 @@ export function answerBroken(error: Error & { code?: string }, socket: Socket): 
     `Content-Length: ${Buffer.byteLength(text)}`,
   ];
   socket.end(`${lines.join('\r\n')}\r\n\r\n${text}`);
-  // A client that does not close its end would keep the connection for ever.
+  // Otherwise a client that never closes its end would hold the connection forever.
   socket.setTimeout(LINGER_MS, () => socket.destroy());
 }
 

@@ -1,4 +1,4 @@
-/** What all HTTP doors share: limits, tokens, refusals, errors, and the way from one door to the next at a start. */
+/** The base of every HTTP server: limits, authentication, error handling, and the socket handover at start-up. */
 import { once } from 'node:events';
 import type { Server as HttpsServer } from 'node:https';
 import { Socket } from 'node:net';
@@ -21,7 +21,7 @@ import { EVENTS_STALL_MS } from './http-streams.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {
-    /** Null: nobody was asked for a token. */
+    /** Null if the request was not authenticated here. */
     rights: Rights | null;
   }
 }
@@ -29,37 +29,36 @@ declare module 'fastify' {
 export interface DoorOptions {
   /** Shown in `X-Whom`. */
   readonly nodeName: string;
-  /** With it all but the liveness and readiness probes is for those who bring it. Default: none is asked for. */
+  /** If set, all routes except the liveness and readiness probes require a token. */
   readonly apiToken?: string | (() => string) | null;
-  /** Of clients. Default: none. */
+  /** Client tokens. */
   readonly tokens?: Lock['tokens'];
-  /** Routes that need none. Default: the probes alone. */
+  /** Routes that need no token, in addition to the probes. */
   readonly openRoutes?: ReadonlySet<string>;
-  /** With it the door speaks HTTPS. */
+  /** Enables HTTPS. */
   readonly certificate?: DoorCertificate | null;
-  /** How long headers and body of a request may take to arrive, ms. Default 30 s. */
+  /** Time limit for receiving a request's headers and body. Default 30 s. */
   readonly requestTimeoutMs?: number;
-  /** How long a client may take nothing of its answer before it is cut off, ms. Default 60 s. */
+  /** How long a client may stop reading its response before it is disconnected. Default 60 s. */
   readonly stallMs?: number;
-  /** Whether only this machine reaches the door, so that other names in `Host` are refused. Default: as it listens. */
+  /** Reject `Host` headers other than loopback. Default: true if listening on a loopback address. */
   readonly isLoopback?: boolean;
 }
 
 export interface HttpDoor {
-  /** For tests: requests without a socket. */
+  /** For tests, which inject requests without a socket. */
   readonly instance: FastifyInstance;
-  /** Throws `address-in-use`, or `settings` for an address that this machine does not have. Gives the real URL. */
+  /** Returns the actual URL. Throws `address-in-use`, or `settings` for an address that is not local. */
   listen(address: { readonly host: string; readonly port: number }): Promise<string>;
   /**
-   * Listens where `previous` does, on the same socket: connections that come meanwhile wait for this door, and none is refused
-   * or reset. The other door is not to be closed any more.
+   * Takes over the listening socket of `previous`, without refusing or resetting any connection. Do not close
+   * `previous` afterwards.
    */
   takeOver(previous: HttpDoor, host: string): Promise<void>;
-  /** Takes no new requests; waits up to `graceMs` for the open ones, then cuts them. */
+  /** Stops accepting requests, waits up to `graceMs` for those in flight, then closes their connections. */
   close(graceMs: number): Promise<void>;
 }
 
-/** `addRoutes` says what it shows. */
 export function createDoor(
   options: DoorOptions,
   context: ProbeContext,
@@ -74,15 +73,15 @@ export function createDoor(
     openRoutes,
   } = options;
   const limits = {
-    // Where headers had more time than the whole request, Node would give the whole request theirs.
+    // If the header timeout were longer than the request timeout, Node would use it for the whole request.
     headersTimeout: Math.min(requestTimeoutMs, 10_000),
     requestTimeout: requestTimeoutMs,
-    // Node looks for requests that are too slow only so often, by default every 30 s.
+    // Node checks these timeouts only periodically, by default every 30 s.
     connectionsCheckingInterval: Math.min(requestTimeoutMs, 5_000),
   };
   const instance: FastifyInstance = fastify({
     logger: false,
-    // Else Fastify loads two compilers of schemas, which no route has.
+    // Keeps Fastify from loading two schema compilers that no route uses.
     schemaController: { compilersFactory: { buildValidator: refuseSchema, buildSerializer: refuseSchema } },
     bodyLimit: BODY_BYTES_MAX,
     requestTimeout: requestTimeoutMs,
@@ -92,21 +91,21 @@ export function createDoor(
     keepAliveTimeout: 72_000,
     forceCloseConnections: 'idle',
     return503OnClosing: false,
-    // A name of 255 bytes is up to three times as long when it is escaped.
+    // Percent-encoding can triple a 255-byte name.
     routerOptions: { maxParamLength: 1_024, ignoreTrailingSlash: false },
     clientErrorHandler: answerBroken,
     frameworkErrors: (error, _request, reply) => {
       void sendAnswer(reply, problem('invalid', `the address cannot be read: ${error.message}`), undefined);
     },
   });
-  // Further ones are closed at once.
+  // Further connections are closed immediately.
   instance.server.maxConnections = 20_000;
   const cutAll =
     certificate === null
       ? () => instance.server.closeAllConnections()
       : speakHttps(instance.server as HttpsServer, certificate);
 
-  // Until it listens nobody but this process reaches it.
+  // Until the server listens, only this process can reach it.
   let { isLoopback = true } = options;
   takeAnyBody(instance);
   const lock: Lock = {
@@ -131,9 +130,9 @@ export function createDoor(
   }
   instance.addHook('onRequest', async (request, reply) => {
     reply.header('X-Whom', options.nodeName);
-    // Dkron ignores the type of a request, and clients send all sorts.
+    // Dkron ignores the content type, so clients send arbitrary ones.
     delete request.raw.headers['content-type'];
-    // The route that was found, not the text of the address, which can be written in many ways.
+    // Use the matched route, not the raw URL, which has many spellings.
     const path = request.routeOptions.url ?? '';
     if (openRoutes?.has(path) || (OPEN_PATHS.has(path) && lock.openTo === null)) return;
     const refusal = await refusalOf(request, guard, { isLoopback, hasTokens: tokens !== null });
@@ -164,7 +163,7 @@ export function createDoor(
       const isListening = once(instance.server, 'listening');
       instance.server.listen(server);
       await isListening;
-      // Clients that the other door has accepted stay with its server, and may send their request now or later.
+      // Connections that the previous server accepted stay with it, so forward their requests.
       server.removeAllListeners('request');
       server.on('request', (request, response) => instance.server.emit('request', request, response));
       instance.server.once('close', () => server.closeAllConnections());
@@ -180,14 +179,14 @@ function refuseSchema(): never {
   throw new Error('routes have no schemas');
 }
 
-/** Notes what the caller may do, or says why it is refused. */
+/** Authenticates the request and sets `request.rights`, or returns the error response. */
 async function refusalOf(
   request: FastifyRequest,
   guard: ReturnType<typeof createGuard>,
   { isLoopback, hasTokens }: { readonly isLoopback: boolean; readonly hasTokens: boolean },
 ): Promise<Answer | undefined> {
   const { authorization } = request.headers;
-  // A node without a state cannot look for the token. It has no answers either, but why, and a client may wait for that to change.
+  // A node without state cannot verify a client token. It only says why it cannot serve, so let the request through.
   if (!hasTokens && hashOfToken(bearerToken(authorization)) !== null && request.routeOptions.url !== '/metrics')
     return undefined;
   const found = await guard({ authorization, peer: request.socket.remoteAddress });
@@ -197,7 +196,7 @@ async function refusalOf(
   }
   request.rights = found;
   if (found.hasToken === true) return undefined;
-  // Without a token a browser on this machine would lend its reach to any page. No page knows a token.
+  // Without a token, any web page could send requests through a local browser.
   const reason = foreignPage(pageHeaders(request.headers), isLoopback);
   return reason === undefined ? undefined : problem('invalid', reason, { status: 403 });
 }
@@ -228,30 +227,30 @@ function takeAnyBody(instance: FastifyInstance): void {
 }
 
 /**
- * Closing under a client that still sends would reset the connection, and the client would lose the answer that says
- * why. So what is left of the body is read and dropped, for no longer than a request may take to arrive.
+ * Drains the rest of the body, within the request timeout. Closing while the client is still sending would reset the
+ * connection, and the client would lose the error response.
  */
 function letBodyPass(request: FastifyRequest, reply: FastifyReply): void {
   reply.removeHeader('connection');
   request.raw.resume();
 }
 
-/** Node waits for ever for a client that does not read, with the whole answer in memory. */
+/** Otherwise Node would hold the response in memory forever for a client that does not read. */
 function cutIfStalled(socket: Socket, reply: FastifyReply, stallMs: number): void {
-  // Calls without a socket, in tests, have none that times out.
+  // Injected test requests have no real socket.
   if (!(socket instanceof Socket)) return;
   socket.setTimeout(stallMs);
   reply.raw.once('finish', () => {
-    // Node has set the time for the next request, unless that is here already; it may wait for its run.
+    // Node resets the timeout unless the next request has already arrived; that one may wait long for a run.
     if (socket.timeout === stallMs) socket.setTimeout(0);
   });
 }
 
-/** A slash too many leads to the address without it, as in Dkron; everything else is 404, wrong methods too. */
+/** Redirects paths with a trailing slash, as Dkron does. Everything else is 404, including wrong methods. */
 export function notFound(request: FastifyRequest, reply: FastifyReply): FastifyReply {
   const [path = '', search] = request.url.split(/\?(.*)/s, 2);
   const shorter = path.replace(/\/+$/, '');
-  // Only known beginnings: `//host/` would lead elsewhere.
+  // Only known prefixes: `//host/` would be an open redirect.
   if (shorter !== path && /^\/(v1|health|metrics|livez|readyz)(\/[^/]+)*$/.test(shorter)) {
     const status = request.method === 'GET' || request.method === 'HEAD' ? 301 : 307;
     return reply.redirect(search === undefined ? shorter : `${shorter}?${search}`, status);

@@ -1,6 +1,6 @@
 /**
- * The HTTP door: Dkron's paths on fastify. It finds the operation, hands over query and body as they came, and writes
- * the answer; what they mean is said in `operations.ts`. Nothing of fastify shows outside this folder.
+ * The HTTP transport: serves Dkron-compatible routes on Fastify, passes each request to `operations.ts`, and writes the
+ * response. Fastify is not used outside this folder.
  */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { bearerToken } from '../access/token-text.ts';
@@ -29,7 +29,7 @@ import { readHttpCaller } from './read-caller.ts';
 interface HttpOptions extends DoorOptions {
   readonly context: ApiContext;
   readonly version: string;
-  /** Where the built web page lies. Default: in this package. */
+  /** The built web UI. Defaults to the one in this package. */
   readonly pageFolder?: string;
 }
 
@@ -43,9 +43,9 @@ export function createHttpDoor(options: HttpOptions): HttpDoor {
 }
 
 const OPEN_ROUTES: ReadonlySet<string> = new Set([
-  // The page's files hold no data, and the page says why the rest is refused.
+  // The web UI's files contain no data, and the UI itself prompts for a token.
   ...PAGE_ROUTES,
-  // Their callers prove by the call itself that they may make it, from web pages too.
+  // Webhooks authenticate with their own secret, even when called from a web page.
   ...OPERATION_ROWS.flatMap(([, { http, isOpen }]) =>
     isOpen === true ? http.map((route) => route.split(' ')[1] ?? '') : [],
   ),
@@ -64,15 +64,15 @@ function addOperations(instance: FastifyInstance, context: ApiContext): void {
       method,
       url,
       handler: async (request, reply) => {
-        // The router lets an empty name through, which is the list with a superfluous slash.
+        // The router accepts an empty parameter, which is really the list route with a trailing slash.
         if (Object.values(request.params as object).includes('')) return notFound(request, reply);
         const call = readHttpCall(operation, request);
         const { query } = call;
         const answering = perform(context, 'http', operation, call);
-        // A client that says how long it waits is told by the status whether that was enough.
+        // With an explicit timeout, the status must say whether the run finished, so it cannot be sent early.
         const isPatient = operation.changes === 'runs' && (query['timeout'] ?? '') === '';
         const answer = await (isPatient ? withinTime(context.clock, SILENCE_MS, answering) : answering);
-        // Browsers ask again for events that have ended, until the answer is 204.
+        // Browsers reconnect to a finished event stream until they get a 204.
         if (answer?.status === 204) return reply.code(204).headers(answer.headers).send();
         if (answer?.events !== undefined) {
           const isText = answer.hasText === true && !asksForEvents(request, query);
@@ -95,10 +95,10 @@ function addOperations(instance: FastifyInstance, context: ApiContext): void {
 }
 
 export function readHttpCall(operation: Pick<Operation, 'name' | 'isOpen'>, request: FastifyRequest): Call {
-  // An address names one thing, such as a job, and perhaps a run of it.
+  // A route has at most one name parameter, and optionally an ID.
   const { id = '', ...named } = request.params as Readonly<Record<string, string>>;
   const { headers, rights } = request;
-  // A browser that reconnects asks the first address again.
+  // A reconnecting browser repeats the original URL and sends its position in this header.
   const from = operation.name === 'logs' ? headers['last-event-id'] : undefined;
   const key = headers['idempotency-key'];
   return {
@@ -117,7 +117,7 @@ export function readHttpCall(operation: Pick<Operation, 'name' | 'isOpen'>, requ
   };
 }
 
-/** As GitHub, GitLab and senders of "Standard Webhooks" write them. */
+/** The headers used by GitHub, GitLab and Standard Webhooks. */
 function readHookHeaders(headers: FastifyRequest['headers']): HookHeaders {
   const header = (name: string): string | undefined => headers[name]?.toString();
   return {
@@ -127,7 +127,7 @@ function readHookHeaders(headers: FastifyRequest['headers']): HookHeaders {
   };
 }
 
-/** It names itself in no way, but has the headers of Node's `http` alone: Python sends `Accept-Encoding`, and curl no `Connection`. */
+/** Old CLIs send only Node's default headers. Python would add `Accept-Encoding`, and curl omits `Connection`. */
 function isEarlierCommandLine(headers: FastifyRequest['headers']): boolean {
   const { accept, connection } = headers;
   const isNamed = headers['user-agent'] !== undefined || headers['accept-encoding'] !== undefined;

@@ -1,6 +1,6 @@
 /**
- * HTTPS on the port of the door. Probes may go on asking there in plain HTTP, since they carry no secret; whatever else comes
- * unencrypted is told to ask by https://.
+ * HTTPS support. Health probes may still use plain HTTP on the same port, since they carry no secrets; other
+ * unencrypted requests are told to use https://.
  */
 import type { Server } from 'node:https';
 import { Socket } from 'node:net';
@@ -10,29 +10,29 @@ import { shorten } from '../json-text.ts';
 import { problem } from '../problem.ts';
 import { OPEN_PATHS } from './http-pages.ts';
 
-/** In PEM; the certificate with those between it and its authority. */
+/** PEM-encoded. `cert` includes any intermediate certificates. */
 export interface CertificatePair {
   readonly cert: string;
   readonly key: string;
 }
 
-/** The certificate of this node, which may be renewed while the door is open. */
+/** This node's certificate, which can be renewed while the server is running. */
 export interface DoorCertificate {
   readonly pair: CertificatePair;
-  /** `use` gets each later one. */
+  /** Calls `use` with each renewed certificate. */
   onRenewed(use: (pair: CertificatePair) => void): void;
 }
 
-/** How long a client may take to say whether it speaks TLS, and then to agree on a key, ms. */
+/** Timeout for a client's first byte, and again for the TLS handshake. */
 export const HANDSHAKE_MS = 10_000;
 
 const TLS_HANDSHAKE = 0x16;
 
-/** Gives what cuts every connection, also one that has not come as far as a request. */
+/** Returns a function that closes all connections, including those that have not sent a request. */
 export function speakHttps(server: Server, certificate: DoorCertificate): () => void {
-  // Connections that are open keep the certificate that they began with.
+  // Open connections keep their old certificate.
   certificate.onRenewed((pair) => server.setSecureContext(pair));
-  // Else the answer to a broken request would go to a client that expects TLS.
+  // Otherwise a plaintext error response would go to a client that expects TLS.
   server.removeAllListeners('tlsClientError');
   server.on('tlsClientError', (_error, socket) => socket.destroy());
 
@@ -58,10 +58,10 @@ export function speakHttps(server: Server, certificate: DoorCertificate): () => 
   };
 }
 
-/** Why a request that came unencrypted is refused, or undefined. A browser is led to the safe address. */
+/** Returns the response to a disallowed unencrypted request, or undefined. Browsers are redirected to HTTPS. */
 export function refusePlainHttp(request: FastifyRequest): Answer | undefined {
   const { socket, headers } = request.raw;
-  // Calls within this process have no socket.
+  // In-process requests have no socket.
   const isSafe = !(socket instanceof Socket) || 'encrypted' in socket;
   if (isSafe || OPEN_PATHS.has(request.routeOptions.url ?? '')) return undefined;
   const there = `https://${headers.host ?? ''}`;

@@ -2,14 +2,14 @@ import { networkInterfaces } from 'node:os';
 import type { FastifyInstance } from 'fastify';
 import { CodedError } from '../../base/errors.ts';
 
-/** Gives the real URL. */
+/** Starts listening and returns the actual URL. Translates socket errors into advice for the operator. */
 export async function listen(
   instance: FastifyInstance,
   address: { readonly host: string; readonly port: number },
 ): Promise<string> {
   const { host, port } = address;
   try {
-    // For `localhost` fastify opens a second server on `::1`, which knows nothing of our limits and is not cut at the end.
+    // For `localhost`, Fastify would open a second server on `::1` that ignores our limits and shutdown.
     return await instance.listen({
       host: host === 'localhost' ? '127.0.0.1' : host === '::' ? allAddresses() : host,
       port,
@@ -34,7 +34,7 @@ export async function listen(
   }
 }
 
-/** Of both families, but on a machine without IPv6. */
+/** The dual-stack wildcard, or the IPv4 one on a machine without IPv6. */
 function allAddresses(): string {
   const hasIpv6 = Object.values(networkInterfaces()).some((some) => some?.some(({ family }) => family === 'IPv6'));
   return hasIpv6 ? '::' : '0.0.0.0';

@@ -1,4 +1,4 @@
-/** Doors without an API, which load none of its code: of agents, and of nodes that are not ready yet. */
+/** Probe-only HTTP servers for agents and for nodes that are not ready yet. They load none of the API's code. */
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Answer } from '../call.ts';
 import { notReadyYet, problem } from '../problem.ts';
@@ -9,16 +9,16 @@ interface ProbeOptions extends DoorOptions {
   readonly context: ProbeContext;
 }
 
-/** For an agent: its probes and metrics only, and to clients of the API the advice to ask somebody else. */
+/** For agents: serves probes and metrics, and tells API clients to use a server. */
 export function createProbeDoor(options: ProbeOptions): HttpDoor {
   const detail = `${options.nodeName} is an agent, and answers no calls: ask a server`;
   return createSilentDoor(options, () => problem('not-found', detail));
 }
 
-/** For a node that is not ready yet: the same, and to clients of the API the reason why they have to wait. */
+/** For a node that is not ready: serves probes and metrics, and tells API clients why they must wait. */
 export function createWaitingDoor(options: ProbeOptions & { readonly reason: () => string }): HttpDoor {
   const door = createSilentDoor(options, () => notReadyYet(options.reason()));
-  // The next request of this client may be for the door that takes over.
+  // The client's next request may need to reach the server that takes over.
   door.instance.addHook('onSend', (_request, reply, _payload, done) => {
     reply.header('Connection', 'close');
     done();
@@ -26,7 +26,7 @@ export function createWaitingDoor(options: ProbeOptions & { readonly reason: () 
   return door;
 }
 
-/** Answers all calls of the API alike. */
+/** Answers every API request with the same error. */
 function createSilentDoor(options: ProbeOptions, refusal: () => Answer): HttpDoor {
   return createDoor(options, options.context, (instance) => {
     addProbes(instance, options.context.backend);

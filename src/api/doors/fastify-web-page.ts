@@ -1,6 +1,6 @@
 /**
- * The web page under `/ui`, as the build has made it. Its files are read once and served from memory by their names, so that
- * no address leads to anything else. They are for everybody: what the page shows it gets from the API, with the user's token.
+ * Serves the web UI under `/ui`. Files are loaded once and looked up by name in memory, which rules out path traversal.
+ * They are public: the UI gets all data from the API, with the user's token.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
@@ -24,7 +24,7 @@ const TYPES: Readonly<Record<string, string>> = {
   '.woff2': 'font/woff2',
 };
 
-/** The page runs its own scripts only, speaks with its own server only, and stands in nobody's frame. */
+/** Allow only the UI's own scripts and server, and forbid framing. */
 const HEADERS = {
   'Content-Security-Policy':
     "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'self'; form-action 'none'; frame-ancestors 'none'",
@@ -33,10 +33,9 @@ const HEADERS = {
   Vary: 'Accept-Encoding',
 };
 
-/** These need no token: the page itself asks for it. */
+/** These need no token: the UI prompts for one. */
 export const PAGE_ROUTES = ['/', '/ui', '/ui/*'] as const;
 
-/** `notFound` answers what is not there. */
 export function addWebPage(
   instance: FastifyInstance,
   notFound: (request: FastifyRequest, reply: FastifyReply) => FastifyReply,
@@ -49,17 +48,17 @@ export function addWebPage(
     const file = path === 'index.html' ? undefined : files.get(path);
     if (file !== undefined) return send(request, reply, file, 'public, max-age=31536000, immutable');
     const index = files.get('index.html');
-    // Every other address is one of the page's own, which it reads itself.
+    // All other paths are client-side routes.
     if (index === undefined || path.startsWith('assets/')) return notFound(request, reply);
     const html = index.bytes.toString().replace('<base href="./">', () => `<base href="${wayUp(request.url)}">`);
     return send(request, reply, { ...index, bytes: Buffer.from(html), zipped: null }, 'no-cache');
   };
   for (const route of PAGE_ROUTES.slice(1)) instance.get(route, serve);
-  // Relative, so that it is right behind a proxy that adds a path. Whoever looks whether the server is there gets no error either.
+  // A relative redirect works behind a proxy that adds a path prefix, and gives uptime checks a non-error status.
   instance.get('/', (_request, reply) => reply.redirect('ui/', 302));
 }
 
-/** From an address of the page to its root: a proxy may have put a path before it that this server does not know. */
+/** The relative path from a UI URL to the UI's root. A proxy may have added an unknown prefix. */
 function wayUp(url: string): string {
   const depth = url.replace(/[?#].*$/s, '').split('/').length - 3;
   return depth < 0 ? 'ui/' : './'.concat('../'.repeat(depth));

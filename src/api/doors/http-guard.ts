@@ -1,6 +1,6 @@
 /**
- * Who may use the HTTP door: those who bring a token, where the operator has set one, which is never shown and never logged; else
- * all but web pages of other hosts.
+ * HTTP access control: token authentication if configured, and otherwise protection against cross-origin requests.
+ * Tokens are never echoed or logged.
  */
 import { rateLimited } from '../../base/rate-limited.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
@@ -15,13 +15,13 @@ interface GuardOptions {
   readonly metrics: Metrics;
 }
 
-/** The header as it came, and the address at the other end of the connection. */
+/** The raw `Authorization` header and the peer's address. */
 type Bearer = Readonly<Record<'authorization' | 'peer', string | undefined>>;
 
-/** Gives what the caller may do, or says why it is refused. Refused ones are counted, and logged with where they came from. */
+/** The guard returns the caller's permissions or an error message. Denials are counted and logged with the peer. */
 export function createGuard({ lock, clock, metrics, ...options }: GuardOptions) {
   const log = rateLimited(options.log, clock, LINES_PER_MINUTE);
-  // At 0, so that the first refusal is a rise.
+  // Initialise to 0 so that `increase()` sees the first denial.
   if (lock.openTo === null) metrics.count('carillon_http_unauthorized_total', {}, 0);
   return async ({ authorization, peer }: Bearer): Promise<Rights | string> => {
     const found = await identify(lock, authorization, clock.now());
@@ -37,27 +37,27 @@ const LINES_PER_MINUTE = 10;
 export interface PageHeaders {
   readonly host: string | undefined;
   readonly origin: string | undefined;
-  /** The host that the browser asked, as a proxy reports it. */
+  /** The host that the browser requested, as reported by a proxy. */
   readonly proxied?: string | undefined;
-  /** `Sec-Fetch-Site`: what the browser itself says of the page, over HTTPS and on localhost. */
+  /** `Sec-Fetch-Site`, which browsers send over HTTPS and to localhost. */
   readonly site?: string | undefined;
 }
 
 export function pageHeaders(headers: Readonly<Record<string, string | string[] | undefined>>): PageHeaders {
   const header = (name: string): string | undefined => headers[name]?.toString();
   const list = header('x-forwarded-host') ?? '';
-  // Of several proxies the first one met the browser.
+  // With several proxies, the first entry is the one that the browser reached.
   const proxied =
     list.split(',', 1)[0]?.trim() || /(?:^|[;,\s])host="?([^";,\s]+)/i.exec(header('forwarded') ?? '')?.[1];
   return { host: header('host'), origin: header('origin'), proxied, site: header('sec-fetch-site') };
 }
 
 /**
- * Why a request is refused that comes from a web page which is not this node's own, or undefined: a browser sends it with the
- * user's reach. Programs send no Origin, and the Host that they were given.
+ * Guards against CSRF and DNS rebinding: returns why a request from a foreign web page is rejected, or undefined.
+ * Non-browser clients send no Origin.
  *
- * The headers of a proxy are trusted here: a page of another host could add them only if this node allowed it when the browser
- * asks (CORS), and `Sec-Fetch-Site` no page can set.
+ * Proxy headers can be trusted here: a foreign page could add them only if this node allowed it through CORS, and no
+ * page can set `Sec-Fetch-Site`.
  */
 export function foreignPage({ host, origin, proxied, site }: PageHeaders, isLoopback: boolean): string | undefined {
   if (isLoopback && host !== undefined && !isLoopbackHost(nameOf(host))) {
@@ -86,7 +86,7 @@ function nameOf(host: string): string {
   return host.replace(/:[0-9]*$/, '');
 }
 
-/** An address leaves out the port that its scheme implies, and a Host header may not. */
+/** Compares as URLs, because an origin omits its default port while a Host header may include it. */
 function isSameHost(origin: string, host: string | undefined): boolean {
   if (host === undefined || !URL.canParse(origin)) return false;
   const page = new URL(origin);

@@ -1,4 +1,4 @@
-/** What the HTTP door shows beside the operations: probes, metrics, the node's own page. */
+/** HTTP routes outside the operation table: probes, metrics and the node summary at `/v1`. */
 import type { FastifyInstance } from 'fastify';
 import { CodedError } from '../../base/errors.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
@@ -8,10 +8,9 @@ import type { HealthView } from '../backend/backend.ts';
 import { type ApiContext, isPresent } from '../call.ts';
 import type { Query } from '../query.ts';
 
-/** What a node must be able to say of itself. */
 interface ProbeBackend {
   health(): Promise<Pick<HealthView, 'checks'>>;
-  /** Prometheus text of all threads of this node. */
+  /** Metrics of all threads of this node, in Prometheus text format. */
   metrics(): Promise<string>;
 }
 
@@ -48,7 +47,7 @@ export function addPages(
 }
 
 export function addProbes(instance: FastifyInstance, backend: ProbeBackend): void {
-  // The process answers, so it lives; what it can do is said by /readyz.
+  // Responding at all proves liveness; /readyz reports the rest.
   instance.get('/livez', (_request, reply) => reply.type(TEXT).send('ok'));
 
   instance.get('/readyz', async (request, reply) => {
@@ -62,7 +61,7 @@ export function addProbes(instance: FastifyInstance, backend: ProbeBackend): voi
   });
 
   instance.get('/metrics', async ({ rights }, reply) => {
-    // They name jobs of everybody.
+    // Metrics contain the names of all jobs.
     if (rights?.token?.value.limits !== undefined)
       throw new CodedError('forbidden', 'metrics are of all jobs, and the token is for some: use one without limits');
     return reply.type(METRICS).send(await backend.metrics());

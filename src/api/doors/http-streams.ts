@@ -1,8 +1,7 @@
 /**
- * Answers over HTTP that take long, sent so that clients and proxies wait for them.
- * - Events come as browsers read them and `curl -N` shows them, or as their text alone for who did not ask for events.
- * - Many proxies give up when nothing has come for a minute, some after 30 s, Node's `fetch` after five minutes. So of any other
- *   answer that takes long the head goes first, and blanks, which JSON may begin with, until the rest is there.
+ * Long-running HTTP responses. Events are sent as server-sent events or plain text. For other slow responses, the
+ * headers go out early and are followed by spaces, which JSON allows, until the body is ready: proxies time out after
+ * 30 to 60 s of silence, and Node's `fetch` after five minutes.
  */
 import { PassThrough, Readable } from 'node:stream';
 import type { FastifyReply, FastifyRequest } from 'fastify';
@@ -14,14 +13,14 @@ import { plainText } from '../output-text.ts';
 import type { Query } from '../query.ts';
 
 const TEXT_TYPE = 'text/plain; charset=utf-8';
-/** A reader of events may stand still for so long: it costs only what waits for it. */
+/** How long an event stream's client may stop reading. It costs only its buffer. */
 export const EVENTS_STALL_MS = 15 * 60_000;
-/** Text that waits for its reader, beside what the system holds for the connection. */
+/** Buffer per stream, in addition to the kernel's socket buffer. */
 const WAITING_BYTES = 16 * 1024;
 
 /**
- * Some proxies keep their connection to the server when the client has gone, and acknowledge all that is written on it. So events
- * without an end stop after this time if half the places are taken, and clients that are still there ask again.
+ * Some proxies keep reading upstream after their client has left. So if half the stream slots are in use, endless
+ * streams are closed after this time, and live clients reconnect.
  */
 const EVENTS_MS = 60 * 60_000;
 
@@ -39,12 +38,12 @@ export class HttpEvents {
     { events, isEndless = false }: Pick<Answer, 'isEndless'> & { readonly events: AsyncGenerator<AnswerEvent> },
     isText: boolean,
   ): FastifyReply {
-    // It takes the next event when the client has taken those before, and ends the events when the client goes.
+    // The stream applies backpressure, and closes the generator when the client disconnects.
     const options = { objectMode: false, highWaterMark: WAITING_BYTES };
     const lines = isText ? plainText(events) : eventLines(events);
-    // Who asks for the head alone has nobody to read them, and they may go on for hours.
+    // A HEAD request would never consume the events, which can last for hours.
     const stream = Readable.from(request.method === 'HEAD' ? [] : lines, options);
-    // The stream would end them only after the event that it waits for.
+    // Close the generator directly; the stream would do so only after the next event.
     const end = (): void => void events.return(undefined).catch(() => {});
     const { clock, listening } = this.#context;
     let timer: Timer | undefined;
@@ -63,14 +62,14 @@ export class HttpEvents {
     return reply.headers({ 'Content-Type': type, 'Cache-Control': 'no-cache', 'X-Accel-Buffering': 'no' }).send(stream);
   }
 
-  /** If the file fails, its connection breaks, so that no part of it passes for the whole. */
+  /** An error aborts the connection, so that a partial file is not mistaken for a complete one. */
   sendFile(request: FastifyRequest, reply: FastifyReply, bytes: AsyncGenerator<Uint8Array>): FastifyReply {
     this.#open.add(reply.raw);
     reply.raw.once('close', () => this.#open.delete(reply.raw));
     return reply.send(Readable.from(request.method === 'HEAD' ? [] : bytes, { objectMode: false }));
   }
 
-  /** Clients go on at another server. */
+  /** Aborts all streams; clients resume on another server. */
   close(): void {
     for (const response of this.#open) response.destroy();
   }
@@ -88,10 +87,10 @@ async function* eventLines(events: AsyncGenerator<AnswerEvent>): AsyncGenerator<
   }
 }
 
-/** Nothing is sent for so long at most: proxies that give up after 30 s began to count a little earlier. */
+/** Maximum silence, with a margin below the 30 s timeout of some proxies. */
 export const SILENCE_MS = 25_000;
 
-/** Undefined where the value is not there in time. */
+/** Resolves to undefined on timeout. */
 export function withinTime<Value>(clock: Clock, timeMs: number, value: Promise<Value>): Promise<Value | undefined> {
   return new Promise((resolve, reject) => {
     const timer = clock.after(timeMs, () => resolve(undefined));
@@ -99,7 +98,7 @@ export function withinTime<Value>(clock: Clock, timeMs: number, value: Promise<V
   });
 }
 
-/** With the status and the headers that `reply` has by now. `text` does not fail. */
+/** Sends the status and headers now, then spaces until `text` resolves. `text` must not reject. */
 export function sendWhenReady(clock: Clock, reply: FastifyReply, text: Promise<string>): FastifyReply {
   const body = new PassThrough();
   let timer: Timer | undefined;
@@ -108,9 +107,9 @@ export function sendWhenReady(clock: Clock, reply: FastifyReply, text: Promise<s
     timer = clock.after(SILENCE_MS, sendBlank);
   };
   sendBlank();
-  // Also when the client has gone.
+  // Also fires when the client disconnects.
   body.once('close', () => timer?.cancel());
   void text.then((last) => body.end(last));
-  // Else nginx would keep the blanks to itself.
+  // Otherwise nginx would buffer the spaces.
   return reply.header('X-Accel-Buffering', 'no').send(body);
 }

@@ -1,10 +1,10 @@
-/** Addresses and credentials of NATS as people write them. */
+/** Parses NATS URLs given by users. */
 import { CodedError } from '../../base/errors.ts';
 import { parseNatsUrl } from '../../base/nats-url.ts';
 import type { NatsDoor } from '../../cluster/nats-door.ts';
 import { shorten } from '../json-text.ts';
 
-/** Throws for anything but what `parseNatsUrl` reads, and names the part that is wrong. */
+/** Like `parseNatsUrl`, but throws an error that names the invalid part. */
 export function parseNatsAddress(text: string): NatsDoor {
   const door = parseNatsUrl(text);
   if (door !== undefined) return door;

@@ -18,7 +18,7 @@ import { type DropReason, Drops } from './nats-drops.ts';
 
 export interface JobMessage extends JobEvent {
   readonly subject: string;
-  /** Empty: the publisher wants no response. */
+  /** Empty if the publisher wants no response. */
   readonly reply: string;
 }
 
@@ -34,7 +34,7 @@ export const UNAVAILABLE_MS = 60_000;
 export const RETRY_MS = 500;
 export const SHUTDOWN_MS = 10_000;
 
-/** The cluster has no room now. Messages wait without a time limit. */
+/** The cluster is at capacity. Messages wait without a time limit. */
 const BACKPRESSURE: ReadonlySet<ErrorCode> = new Set(['overloaded', 'mailbox-full', 'storage-low']);
 /** The cluster does not respond. Messages wait for up to `UNAVAILABLE_MS`. */
 const UNAVAILABLE: ReadonlySet<ErrorCode> = new Set([
@@ -135,7 +135,7 @@ export class MessageBuffer {
     }
   }
 
-  /** Responds to the messages that have a final outcome. The others keep their place; returns why. */
+  /** Responds to messages with a final outcome. The others stay at the front of the queue; returns their errors. */
   #settle(name: string, job: Job | undefined, queue: Buffered[], outcomes: readonly EventOutcome[]): CodedError[] {
     const errors: CodedError[] = [];
     const kept: Buffered[] = [];

@@ -1,6 +1,4 @@
-/**
- * The calls that come over NATS: reads each one for `operations.ts`, and writes its answer as a message that NATS carries.
- */
+/** Handles NATS API requests: parses each for `operations.ts` and sends its response. */
 import type { ServiceMsg } from '@nats-io/services';
 import { headers as createHeaders, Match, type NatsConnection } from 'nats';
 import { CodedError, messageOf } from '../../base/errors.ts';
@@ -15,9 +13,9 @@ import { NatsEvents } from './nats-events.ts';
 import { readNatsCaller } from './read-caller.ts';
 import { type FittingAnswer, fitAnswer } from './shorten-answer.ts';
 
-/** Calls that are being answered at once; runs that are waited for have a lower bound of their own. */
+/** Maximum concurrent requests. Requests that wait for a run have their own, lower limit. */
 const CALLS_MAX = 20_000;
-/** Room for headers beside the body of an answer. */
+/** Space reserved for headers in a response message. */
 const HEADERS_BYTES = 4_096;
 
 export type DoorContext = Pick<ApiContext, 'clock' | 'log' | 'metrics' | 'operations'>;
@@ -26,7 +24,7 @@ export type Perform = (operation: Operation, call: Call) => Promise<Answer>;
 export class NatsCalls {
   readonly #context: DoorContext;
   readonly #answer: Perform;
-  /** For what may happen to many calls at a time. */
+  /** Rate-limited, for problems that can affect many requests at once. */
   readonly #log: Log;
   readonly #connection: () => NatsConnection | undefined;
   readonly #events: NatsEvents;
@@ -41,7 +39,7 @@ export class NatsCalls {
     this.#connection = connection;
   }
 
-  /** Never waits for the call before it: one long run must not hold up another. Gives what the client was answered. */
+  /** Requests are handled concurrently, so a long run blocks no other. Returns the response that was sent. */
   async answer(operation: Operation, message: ServiceMsg): Promise<Answer> {
     if (this.#openCalls >= CALLS_MAX)
       return this.#refuse(message, problem('overloaded', `${CALLS_MAX} calls are open`));
@@ -66,7 +64,7 @@ export class NatsCalls {
     }
   }
 
-  /** All are answered, or the time is over. */
+  /** Ends event streams, then waits up to `graceMs` for in-flight requests. */
   untilIdle(graceMs: number): Promise<void> {
     for (const message of this.#events.close()) {
       this.#refuse(message, problem('stopped', 'this server stops: ask again for what follows'));
@@ -89,7 +87,7 @@ export class NatsCalls {
     }
   }
 
-  /** A client without an answer waits out its timeout. */
+  /** Always try to respond, or the client waits for its full timeout. */
   #refuse(message: ServiceMsg, answer: Answer): Answer {
     try {
       this.#write(message, { answer, text: writeJson(answer.body) });
@@ -120,11 +118,11 @@ export function errorLineOf({ body }: Answer): string {
   return shorten((body as { readonly detail: string }).detail.replace(/[\r\n]+/g, ' '), 500);
 }
 
-/** What has a body of its own comes bare, every other call is an object of its name, id and query. */
+/** For operations with a `body`, the message is that body. Otherwise it is an object with the name, ID and query. */
 function readCall(operation: Operation, { headers, data: body }: ServiceMsg): Call {
   const header = (name: string): string | undefined => headers?.get(name, Match.IgnoreCase) || undefined;
   const bare = {
-    // NATS writes it in this case, whatever others a client sends.
+    // Match case-sensitively: NATS writes exactly this spelling, and a client could send others.
     by: readNatsCaller(header(CALLER_HEADER), headers?.get('Nats-Request-Info') || undefined),
     requestId: header('Nats-Msg-Id'),
     ifMatch: header('If-Match'),

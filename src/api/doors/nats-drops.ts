@@ -23,7 +23,7 @@ export const REPORT_MS = 10_000;
 interface Tally {
   readonly job: string;
   readonly reason: DropReason;
-  /** Of the first dropped message, like `error`. */
+  /** From the first dropped message, as is `error`. */
   readonly subject: string;
   readonly error: string;
   count: number;

@@ -1,11 +1,11 @@
 /**
- * Events over NATS: one message each, to the subject that the client has named for the answer, and an empty one at the end. The
- * header `Carillon-Event` says where to go on after it. Nobody tells who has stopped listening, so each message names a subject
- * for an answer: NATS itself answers there when nobody has heard it.
+ * Event streams over NATS: one message per event on the client's reply subject, then an empty message. The
+ * `Carillon-Event` header holds the resume cursor. Each message has its own reply subject, where NATS reports "no
+ * responders" once the client has gone.
  *
- * That fails for a client that makes a plain request: its library keeps one subscription, `_INBOX.x.*`, for the answers to all
- * requests, and drops what comes later. Such a subscription hears the subject beside the reply too, so the server asks there
- * first. If that is heard, events without an end stop after a minute, and a client that still listens asks again.
+ * That fails for a client that uses a plain request, whose library keeps one wildcard subscription, `_INBOX.x.*`, and
+ * discards later messages. So the server first probes a sibling of the reply subject. If the probe is received, an
+ * endless stream stops after a minute, and a client that is still listening reconnects.
  */
 import type { ServiceMsg } from '@nats-io/services';
 import { headers as createHeaders, createInbox, type NatsConnection, nuid } from 'nats';
@@ -16,16 +16,16 @@ import { writeJson } from '../json-text.ts';
 import { limitHeader } from './header-limit.ts';
 
 export const EVENT_HEADER = 'Carillon-Event';
-/** How NATS says that nobody hears a subject. */
+/** The NATS "no responders" status. */
 export const NOBODY = 503;
 
-/** The default of NATS. */
+/** The default `max_payload` of NATS. */
 const PAYLOAD_BYTES = 1024 * 1024;
-/** More than those of an event: its id names up to 100 places. */
+/** Space reserved for an event's headers, whose ID holds up to 100 offsets. */
 const HEADERS_BYTES = 4 * 1024;
-/** In silence, so that clients wait on. */
+/** Heartbeat, which keeps clients from timing out. */
 const STILL_HERE = '{"type":"waiting"}';
-/** For events without an end, if nobody can tell whether the client still listens. */
+/** Lifetime of an endless stream if a client disconnect cannot be detected. */
 export const UNSURE_MS = 60_000;
 
 const BESIDE = '.beside';
@@ -41,7 +41,7 @@ export class NatsEvents {
     this.#clock = clock;
   }
 
-  /** Rejects where the events fail. */
+  /** Rejects if the event stream fails. */
   async send(connection: NatsConnection, request: ServiceMsg, answer: Told): Promise<void> {
     const { events, isEndless = false } = answer;
     const { reply } = request;
@@ -58,7 +58,7 @@ export class NatsEvents {
     const answers = connection.subscribe(`${inbox}.*`, {
       callback: (error, message) => {
         if (error === null && message.headers?.code !== NOBODY) return;
-        // The client listens to this reply alone, so its end will show.
+        // No wildcard subscription, so a disconnect will be detected.
         if (error === null && message.subject.endsWith(BESIDE)) unsure?.cancel();
         else stop();
       },
@@ -80,7 +80,7 @@ export class NatsEvents {
           throw new CodedError('too-large', detail);
         }
         connection.publish(reply, text, { reply: inbox + HERE, headers });
-        // NATS has it: whatever the client does with it, nothing gathers here.
+        // Wait until NATS has the message, so that nothing accumulates here.
         await connection.flush();
       }
       if (isHeard) connection.publish(reply, '');
@@ -91,7 +91,7 @@ export class NatsEvents {
     }
   }
 
-  /** Gives the requests whose events end before their time. */
+  /** Stops all streams and returns their requests. */
   close(): readonly ServiceMsg[] {
     const requests = [...this.#open.keys()];
     for (const stop of this.#open.values()) stop();

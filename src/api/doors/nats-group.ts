@@ -1,17 +1,16 @@
 /**
- * Whether a server is in the queue group of the NATS API. NATS gives each call to any server of the group, and nobody
- * asks another one when an answer is bad: so a server joins once it has been ready, for what it knew before it went down
- * may be old. Then it stays, as HTTP does, even without a leader: calls that come during an election are kept until it
- * is over, and a cluster without a majority still shows its jobs and says `no-leader` to writes. The price is small: a
- * server that alone loses the leader while NATS still reaches it refuses its share of the writes; but whatever cuts it
- * off is mostly NATS itself.
+ * Decides whether this server is in the NATS API's queue group. NATS sends each request to any member, and clients do
+ * not retry a stale response elsewhere, so a restarted server joins only once it is ready. It then stays even without a
+ * leader, as with HTTP: requests wait out an election, and a cluster without quorum still serves reads and answers
+ * writes with `no-leader`. The cost is that a server cut off from the leader but not from NATS rejects its share of
+ * writes, which is rare.
  */
 import type { HealthView } from '../backend/backend.ts';
 
-/** A server that starts into a cluster without a majority never gets ready: it joins so long after its start. */
+/** A server that starts without quorum never becomes ready, so it joins this long after start-up regardless. */
 export const JOIN_ANYWAY_MS = 5_000;
 
-/** What these say of is mended by the cluster, and calls are answered meanwhile; all others keep a server out. */
+/** These checks recover on their own while requests are served. Any other failure keeps the server out. */
 const STAYS: ReadonlySet<string> = new Set(['leader', 'session']);
 
 export class NatsGroup {

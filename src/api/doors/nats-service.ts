@@ -1,9 +1,8 @@
 /**
- * The NATS door: a micro service `carillon` that answers `carillon.<cluster>.api.<noun>.<verb>`, in a queue group over
- * all servers. Requests and answers are the JSON of HTTP. While NATS is away nothing is answered, and the connection is
- * tried again for ever; an answer that gets lost is asked for again by the client, under the same request id. The
- * library's service ends as a whole at the first subscription that NATS does not permit: it is started again, since
- * permissions change without a word from NATS.
+ * The NATS transport: a micro service `carillon` on `carillon.<cluster>.api.<noun>.<verb>`, in a queue group across all
+ * servers, with the same JSON as HTTP. It reconnects forever, and clients retry lost responses with the same request
+ * ID. The library stops the whole service when any subscription is denied, so it is restarted periodically: NATS does
+ * not announce permission changes.
  */
 import { type ServiceMsg, Svcm } from '@nats-io/services';
 import { type NatsConnection, PermissionViolationError, type Status } from 'nats';
@@ -36,9 +35,9 @@ interface DoorOptions {
 export interface NatsService {
   /** Resolves at the first connection; the node does not wait for it. */
   readonly connected: Promise<void>;
-  /** A server that is not ready leaves the queue group; see `nats-group.ts`. It is ready at the start. */
+  /** A server that is not ready leaves the queue group; see `nats-group.ts`. Initially true. */
   setReady(isReady: boolean): void;
-  /** Leaves the group, submits buffered messages, waits up to `graceMs` for the calls that it answers, closes the connection. */
+  /** Leaves the group, submits buffered messages, waits up to `graceMs` for in-flight requests, then disconnects. */
   stop(graceMs: number): Promise<void>;
 }
 
@@ -48,19 +47,19 @@ export function startNatsService(options: NatsServiceOptions): NatsService {
   return new Door(options, (operation, call) => perform(context, 'nats', operation, call), subjects);
 }
 
-/** For servers that have no cluster yet: each call is answered with what they wait for. */
+/** For a server that has no cluster yet: answers every request with what the server is waiting for. */
 export function startWaitingNatsService(options: DoorOptions & { readonly reason: () => string }): NatsService {
   return new Door(options, async () => notReadyYet(options.reason()));
 }
 
 const RETRY_MS = 1_000;
-/** After a service that ended unasked. */
+/** Delay before restarting a service that stopped unexpectedly. */
 const RESTART_MS = 5_000;
 const LINES_PER_MINUTE = 6;
-/** For NATS to confirm that the service has left, beside the time for its calls. */
+/** Extra time at shutdown for NATS to confirm that the service has left. */
 const LEAVE_MS = 500;
 
-/** No job can name such a subject. */
+/** The service's own subjects, which no job can subscribe to. */
 const OF_SERVICE = /^(carillon\.|\$)/;
 
 type Service = Awaited<ReturnType<Svcm['add']>>;
@@ -74,17 +73,17 @@ class Door implements NatsService {
   #resolveConnected: () => void = () => {};
   #connection: NatsConnection | undefined;
   #service: Service | undefined;
-  /** Unasked, and it has not been started again with success. */
+  /** The service stopped unexpectedly and has not been restarted successfully. */
   #hasEnded = false;
   #isReady = true;
   readonly #stopping = new AbortController();
   readonly #busy = new BusyServers();
   #retry: Timer | undefined;
   #restart: Timer | undefined;
-  /** Changes of the service happen one after another. */
+  /** Serialises starting and stopping the service. */
   #changes: Promise<void> = Promise.resolve();
 
-  /** `subjects`: of jobs, where this server can start them. */
+  /** `subjects` is null if this server cannot start jobs. */
   constructor(options: DoorOptions, answer: Perform, subjects: JobSubjects | null = null) {
     this.#options = options;
     this.#subjects = subjects;
@@ -114,7 +113,7 @@ class Door implements NatsService {
     this.#change();
     await this.#subjects?.close();
     await new Promise<void>((resolve) => {
-      // A NATS that stands still confirms nothing.
+      // A hung NATS server never confirms.
       const timer = this.#options.context.clock.after(graceMs + LEAVE_MS, resolve);
       void this.#leave(graceMs).finally(() => {
         timer.cancel();
@@ -128,7 +127,7 @@ class Door implements NatsService {
   async #leave(graceMs: number): Promise<void> {
     await this.#changes;
     await this.#calls.untilIdle(graceMs);
-    // What was answered must leave before the socket ends. Where the connection is gone, so are those who waited.
+    // Flush responses before closing. If the connection is already gone, they cannot be delivered anyway.
     await this.#connection?.flush().catch(() => {});
   }
 
@@ -139,7 +138,7 @@ class Door implements NatsService {
       if (this.#isStopped) return void (await connection.close());
       this.#connection = connection;
       this.#gauge(1);
-      // At once: it may break before the service has started.
+      // Watch immediately: the connection may drop before the service has started.
       const ended = this.#watch(connection);
       this.#change();
       await this.#changes;
@@ -153,7 +152,7 @@ class Door implements NatsService {
     this.#retry = context.clock.after(RETRY_MS, () => void this.#connect());
   }
 
-  /** Ends with the connection, which its client keeps up for ever. */
+  /** Returns when the connection closes; the client library reconnects forever. */
   async #watch(connection: NatsConnection): Promise<void> {
     for await (const status of connection.status()) this.#onStatus(status);
   }
@@ -168,21 +167,21 @@ class Door implements NatsService {
       case 'reconnect':
         this.#gauge(1);
         this.#log.info('NATS is back', { server: status.server });
-        // What was not permitted may be now.
+        // Permissions may have changed.
         return this.#change();
       case 'error': {
         const { error } = status;
-        // Of a subscription it ends the service, which says so once and not for each of its subjects. Not by itself where
-        // the server has left out the queue, as 2.9 does at a reload: the client then finds no such subscription.
+        // A denied subscription must stop the service, which logs it once rather than per subject. The library misses
+        // this if the error omits the queue name, as NATS 2.9 does on reload.
         if (error instanceof PermissionViolationError && error.operation === 'subscription') {
-          // Those on subjects of jobs say so themselves.
+          // Subscriptions to job subjects report their own errors.
           if (OF_SERVICE.test(error.subject)) void this.#service?.stop(error);
           return;
         }
         return this.#log.warn('NATS reports an error', { error: error.message });
       }
       default:
-      // The client's own housekeeping.
+      // The client library handles the rest.
     }
   }
 
@@ -238,7 +237,7 @@ class Door implements NatsService {
     stats.add(endpointOf(operation.nats ?? ''), answer, clock.monotonic() - beganMs);
   }
 
-  /** Unasked, or it would be the service no longer; one that ended with its connection is started with the next. */
+  /** Restarts a service that stopped unexpectedly. If its connection closed, the next connection restarts it. */
   #onServiceEnd(service: Service, connection: NatsConnection, error: Error | null): void {
     if (this.#service !== service) return;
     this.#service = undefined;
@@ -256,7 +255,7 @@ class Door implements NatsService {
   }
 }
 
-/** Of all servers of the cluster: NATS gives each message to one of them. */
+/** The queue group of all the cluster's servers. */
 function queueOf(cluster: string): string {
   return `carillon-${cluster}`;
 }
@@ -266,8 +265,8 @@ function endpointOf(subject: string): string {
 }
 
 /**
- * The library's service waits for the end of its connection, which keeps it in memory until then, also where it has ended
- * itself. That of its subscriptions, which end with the connection, is enough for it.
+ * Hides `closed()` from the library, whose wait on it would keep every stopped service in memory until the connection
+ * closes. The service still notices a close through its subscriptions.
  */
 function unending(connection: NatsConnection): NatsConnection {
   return Object.create(connection, { closed: { value: () => new Promise(() => {}) } });

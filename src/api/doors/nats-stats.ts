@@ -1,6 +1,6 @@
 /**
- * What `nats micro stats` shows of the service. The library takes a call for done, and well done, as soon as its handler returns,
- * and ours answer later: so errors and times are counted here.
+ * Statistics for `nats micro stats`. The library counts a request as successful as soon as its handler returns, but
+ * ours respond later, so errors and durations are tracked here.
  */
 import type { Service, ServiceStats } from '@nats-io/services';
 import type { Answer } from '../call.ts';
@@ -15,7 +15,7 @@ interface Sum {
 export class EndpointStats {
   readonly #sums = new Map<string, Sum>();
 
-  /** By the endpoint's name. A problem is an error. */
+  /** A problem response counts as an error. */
   add(endpoint: string, { isProblem = false, status, body }: Answer, tookMs: number): void {
     const sum = this.#sums.get(endpoint) ?? { errors: 0, lastError: undefined, answers: 0, tookMs: 0 };
     this.#sums.set(endpoint, sum);
@@ -26,7 +26,7 @@ export class EndpointStats {
     sum.lastError = `${status}:${(body as { readonly detail?: string }).detail ?? ''}`;
   }
 
-  /** From then on the service tells these. */
+  /** Makes the service report these statistics. */
   serve(service: Service): void {
     const own = service.stats.bind(service);
     service.stats = async () => this.#complete(await own());

@@ -1,8 +1,6 @@
 /**
- * Messages on subjects that jobs name (`nats_subjects`) start runs of these jobs. All servers share a queue group, so NATS gives each
- * message to one of them. The list of subjects is read again after a change of any job that has some.
- *
- *   a job is put ──► the state's `subjectsIndex` ──► the change feed ──► here: subscribe, unsubscribe
+ * Subscribes to the jobs' `nats_subjects` and starts a run for each message. All servers share a queue group, so each
+ * message reaches one of them. Subscriptions are updated whenever a job with subjects changes.
  */
 import { headers as createHeaders, type Msg, type MsgHdrs, type NatsConnection, type Subscription } from 'nats';
 import { messageOf } from '../../base/errors.ts';
@@ -18,7 +16,7 @@ import { readNatsCaller } from './read-caller.ts';
 
 const RETRY_MS = 500;
 const LINES_PER_MINUTE = 6;
-/** For NATS to confirm at shutdown that it sends no more messages. */
+/** How long to wait at shutdown for subscriptions to drain. */
 const DRAIN_MS = 500;
 const DISCONNECTS = 'carillon_nats_subject_disconnects_total';
 /**
@@ -31,7 +29,7 @@ export class JobSubjects {
   readonly #context: ApiContext;
   readonly #queue: string;
   readonly #log: Log;
-  /** By subject, with the names of the jobs. */
+  /** Job names by subject. */
   #jobs: ReadonlyMap<string, readonly string[]> = new Map();
   readonly #subscriptions = new Map<string, Subscription>();
   #connection: NatsConnection | null = null;
@@ -51,7 +49,7 @@ export class JobSubjects {
     context.metrics.count(DISCONNECTS, {}, 0);
   }
 
-  /** Null: this server takes no messages now. */
+  /** Null stops consuming messages. */
   use(connection: NatsConnection | null): void {
     if (this.#connection !== connection) {
       // Unlike `unsubscribe`, this still delivers the messages that NATS has already sent.
@@ -66,7 +64,7 @@ export class JobSubjects {
       return;
     }
     this.#responding = connection;
-    // At any change: a state that takes the place of this one is readable a moment after it is told.
+    // Check on every change: after a snapshot, the new state is readable only a moment after its notification.
     this.#stopListening ??= this.#context.backend.listen(() => {
       if (this.#context.backend.subjectsIndex() !== this.#index) this.#read();
     });
@@ -93,7 +91,7 @@ export class JobSubjects {
     await this.#buffer.close();
   }
 
-  /** One after another; the next one sees what this one has missed. */
+  /** Reads are serialised; the next one picks up whatever this one missed. */
   #read(): void {
     this.#reading = this.#reading.then(async () => {
       const { backend, clock } = this.#context;
@@ -130,7 +128,7 @@ export class JobSubjects {
     }
   }
 
-  /** NATS gives a message to one subscription of a group, whatever its subject. Wildcards also fit the messages of other jobs. */
+  /** NATS delivers a message once per queue group, so wildcard subjects, which can overlap others, get their own. */
   #queueOf(subject: string): string {
     return /[*>]/.test(subject) ? `${this.#queue}-${sha256Hex(subject).slice(0, 16)}` : this.#queue;
   }

@@ -1,13 +1,13 @@
 /**
- * Who makes a call, from what its door sees of the request. A name that a proxy or NATS gives counts more than one that the client gives
- * itself by the header `Carillon-Caller`.
+ * Determines the caller's identity for the audit log. A name from a proxy or from NATS takes precedence over the
+ * client's own `Carillon-Caller` header.
  */
 import { readableText } from '../../base/readable-text.ts';
 import type { Caller } from '../../jobs/caller.ts';
 import { CALLER_HEADER } from '../http-names.ts';
 import { parseJson } from '../json-text.ts';
 
-/** Written by proxies that log users in, such as oauth2-proxy, Authelia and Tailscale. */
+/** Set by authenticating proxies such as oauth2-proxy, Authelia and Tailscale. */
 const USER_HEADERS = ['x-forwarded-user', 'remote-user', 'x-remote-user', 'tailscale-user-login'];
 
 export function readHttpCaller(
@@ -19,13 +19,13 @@ export function readHttpCaller(
   return {
     door: 'http',
     ...known('name', ...names),
-    // A socket that takes both families writes an IPv4 address as one of IPv6.
+    // A dual-stack socket reports IPv4 addresses in IPv6-mapped form.
     ...known('address', clean((address ?? '').replace(/^::ffff:(?=\d+\.)/i, ''))),
     ...known('behind', clean(lastHop(header('x-forwarded-for'), header('forwarded')))),
   };
 }
 
-/** `info`: the header `Nats-Request-Info`, which NATS writes for a request from another account, if the import has `share`. */
+/** `info` is the `Nats-Request-Info` header, which NATS adds to cross-account requests if the import has `share`. */
 export function readNatsCaller(given: string | undefined, info: string | undefined): Caller {
   const { acc, user, name, host } = readInfo(info);
   return {
@@ -41,18 +41,18 @@ function readInfo(info: string | undefined): Readonly<Record<string, unknown>> {
   try {
     return Object(parseJson(Buffer.from(info)));
   } catch {
-    // No NATS server has written it.
+    // Not written by a NATS server.
     return {};
   }
 }
 
-/** The first text that says something. */
+/** Returns a field with the first non-empty text, if any. */
 function known<Name extends string>(name: Name, ...texts: readonly string[]): { readonly [Key in Name]?: string } {
   const text = texts.find((one) => one !== '');
   return text === undefined ? {} : ({ [name]: text } as { readonly [Key in Name]: string });
 }
 
-/** The proxy that is connected here wrote the last entry. The others may be the client's invention. */
+/** The last entry comes from the directly connected proxy. Earlier ones can be forged by the client. */
 function lastHop(forwardedFor: string, forwarded: string): string {
   const listed = forwardedFor.split(',').at(-1)?.trim() ?? '';
   return listed || ([...forwarded.matchAll(/(?:^|[;,\s])for="?([^";,\s]+)/gi)].at(-1)?.[1] ?? '');
@@ -60,7 +60,7 @@ function lastHop(forwardedFor: string, forwarded: string): string {
 
 const LENGTH_MAX = 100;
 
-/** It is stored with each job, and shown on terminals. */
+/** Limits length and strips control characters, since the text is stored and shown on terminals. */
 function clean(text: unknown): string {
   if (typeof text !== 'string') return '';
   return text
@@ -69,7 +69,7 @@ function clean(text: unknown): string {
     .trim();
 }
 
-/** Node gives each byte of a header as a character. */
+/** Node decodes header bytes as Latin-1. */
 function utf8(text: string): string {
   return readableText(Buffer.from(text, 'latin1'));
 }

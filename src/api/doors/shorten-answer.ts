@@ -1,7 +1,7 @@
 /**
- * Answers that fit a message of NATS. After a write an error would make the client think that nothing was done, so the answer
- * loses its least important parts instead, and a warning names them: first the beginnings of outputs, then what jobs say, then
- * the ends of lists. A list that can be asked for in parts keeps all of its items: the client has to ask for less.
+ * Truncates responses to fit in a NATS message. An error after a write would suggest that nothing was done, so the
+ * least important parts are dropped with a warning: first outputs, then results, job fields and list items. Pageable
+ * lists are never cut; the client must request a smaller page.
  */
 import { type Answer, warningHeader } from '../call.ts';
 import { type JsonOut, writeJson } from '../json-text.ts';
@@ -12,13 +12,13 @@ type Fields = Readonly<Record<string, JsonOut | undefined>>;
 
 interface Cut {
   readonly warning: string;
-  /** Makes a body smaller, so that the parts that it shortens take about so many bytes. */
+  /** Shrinks the relevant parts of a body to about `bytes`. */
   readonly apply: (body: JsonOut, bytes: number) => JsonOut;
-  /** Of the room in the message, one after the other until the answer fits. More tries would hold up other clients. */
+  /** Fractions of the message size to try, in order. More attempts would delay other clients. */
   readonly shares: readonly number[];
 }
 
-/** A character of an output may take six bytes. */
+/** JSON escaping can expand a character to six bytes. */
 const OUTPUTS: Cut = { warning: 'outputs show their ends only', apply: cutOutputs, shares: [1, 0.5, 0.15, 0] };
 const RESULTS: Cut = { warning: 'results of functions are left out', apply: leaveOutResults, shares: [0] };
 const JOBS: Cut = { warning: 'jobs show some of their fields only', apply: cutJobs, shares: [0] };
@@ -26,11 +26,11 @@ const LISTS: Cut = { warning: 'lists show their first items only', apply: cutLis
 
 export interface FittingAnswer {
   readonly answer: Answer;
-  /** Its body as JSON. */
+  /** The serialised body. */
   readonly text: string;
 }
 
-/** If the answer cannot be made to fit, a problem that says what to do. */
+/** Returns a `too-large` problem if the response cannot be made to fit. */
 export function fitAnswer(operation: OperationRow, answer: Answer, bytesMax: number): FittingAnswer {
   const fits = (text: string): boolean => Buffer.byteLength(text) <= bytesMax;
   let { body } = answer;
@@ -59,18 +59,18 @@ export function fitAnswer(operation: OperationRow, answer: Answer, bytesMax: num
   return { answer: refusal, text: writeJson(refusal.body) };
 }
 
-/** Whether a client can ask for the answer in parts. Nobody repeats a write for that. */
+/** Whether the client can page through the response. A write cannot be repeated for that. */
 function hasPages({ isRead, query = {} }: OperationRow): boolean {
   return isRead === true && (Object.hasOwn(query, '_end') || Object.hasOwn(query, 'limit'));
 }
 
 function cutsOf(operation: OperationRow): readonly Cut[] {
   if (hasPages(operation)) return [OUTPUTS];
-  // A job that is read may be put back, so it is whole or not there.
+  // A job that was read may be put back, so it must be complete or absent.
   return operation.isRead === true ? [OUTPUTS, LISTS] : [OUTPUTS, RESULTS, JOBS, LISTS];
 }
 
-/** Where answers hold executions. All other fields may be the users' own. */
+/** Response fields that contain executions. Other fields may hold user data. */
 const HOLDERS = ['run', 'executions', 'running'] as const;
 
 function eachExecution(value: JsonOut | undefined, change: (execution: Fields) => Fields): JsonOut | undefined {
@@ -92,7 +92,7 @@ function cutOutputs(body: JsonOut, bytes: number): JsonOut {
   const cut = (execution: Fields): Fields => {
     const { output } = execution;
     if (typeof output !== 'string' || output.length <= most) return execution;
-    // Not within a character of two parts.
+    // Do not split a surrogate pair.
     const end = output.slice(output.length - most).replace(/^[\udc00-\udfff]/, '');
     return { ...execution, output: end === '' ? undefined : end, output_truncated: true };
   };
@@ -103,7 +103,7 @@ function leaveOutResults(body: JsonOut): JsonOut {
   return eachExecution(body, (execution) => ({ ...execution, result: null })) ?? null;
 }
 
-/** Enough to go on with. Without an executor nobody puts the rest back by mistake: that is refused. */
+/** The essential job fields. Without an executor, a truncated job is rejected if it is put back by mistake. */
 const KEPT_OF_JOBS = [
   ...['id', 'name', 'schedule', 'timezone', 'parent_job', 'disabled', 'ephemeral', 'status', 'next', 'paused'],
   ...['uid', 'modified_index', 'run', 'warnings'],
@@ -113,7 +113,7 @@ function cutJobs(body: JsonOut): JsonOut {
   if (Array.isArray(body)) return body.map((item: JsonOut) => cutJobs(item));
   if (!isFields(body)) return body;
   if (isFields(body['job'])) return { ...body, job: cutJobs(body['job']) };
-  // Its detail says the same of the first field.
+  // `detail` already describes the first error.
   if (isFields(body['problem'])) return { ...body, problem: { ...body['problem'], errors: undefined } };
   if (body['executor_config'] === undefined) return body;
   return Object.fromEntries(KEPT_OF_JOBS.map((key) => [key, body[key]]));

@@ -1,4 +1,4 @@
-/** What answers hold on tokens and on whoever asks. */
+/** Response schemas for tokens and `whoami`. */
 import { listOf, mapOf, object, optional, orNull, text, time, type ValueOf, word } from '../../base/shape.ts';
 import { ROLES, type Role } from '../../jobs/role.ts';
 

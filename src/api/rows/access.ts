@@ -1,4 +1,4 @@
-/** Operations on who may do what. */
+/** Operation definitions for tokens and `whoami`. */
 import { listOf } from '../../base/shape.ts';
 import { ROLES, type Role } from '../../jobs/role.ts';
 import { oneOf, plain } from '../query-kinds.ts';

@@ -1,6 +1,6 @@
 /**
- * What the answers of the API hold, field by field. The types of the web page and of the client, the schemas of OpenAPI and the
- * reference come from these shapes; the tests hold real answers against them. Here stands what is the same everywhere.
+ * Response schemas shared by several resources. The web UI's and the client's types, the OpenAPI document and the
+ * reference are derived from the schemas, and tests validate real responses against them.
  */
 import {
   anything,
@@ -15,7 +15,7 @@ import {
   whole,
 } from '../../base/shape.ts';
 
-/** `items` and where to go on. */
+/** A page of items with a cursor. */
 export function pageOf<Item>(items: Shape<Item>) {
   return object({
     items: listOf(items),

@@ -1,4 +1,4 @@
-/** What answers hold on who did what, and on versions of jobs. */
+/** Response schemas for the audit log and job versions. */
 import {
   anything,
   as,

@@ -1,4 +1,4 @@
-/** Operations on who did what, and on versions of jobs. */
+/** Operation definitions for the audit log and job versions. */
 import { listOf } from '../../base/shape.ts';
 import { auditCursor, numberUpTo, past, plain, wholeNumber, yesOrNo } from '../query-kinds.ts';
 import { AUDIT_PAGE, VERSION, WHOLE_VERSION } from './audit-answers.ts';

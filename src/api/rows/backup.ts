@@ -1,4 +1,4 @@
-/** The operation that gives a copy of the cluster. */
+/** The definition of the backup operation. */
 import { text } from '../../base/shape.ts';
 import { yesOrNo } from '../query-kinds.ts';
 import { type OperationRow, param } from './row.ts';

@@ -1,4 +1,3 @@
-/** What the operations on calendars answer. */
 import { listOf, object, optional, text, time, type ValueOf } from '../../base/shape.ts';
 
 export const CALENDAR = object(

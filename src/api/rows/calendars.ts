@@ -1,4 +1,4 @@
-/** Operations on calendars. */
+/** Operation definitions and the response schema for calendars. */
 import { listOf } from '../../base/shape.ts';
 import { plain } from '../query-kinds.ts';
 import { CALENDAR } from './calendar-answers.ts';

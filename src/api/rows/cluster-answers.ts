@@ -1,4 +1,4 @@
-/** What answers hold on nodes, shared limits and the servers. */
+/** Response schemas for nodes, shared limits, settings and cluster membership. */
 import {
   anything,
   listOf,
@@ -37,7 +37,7 @@ const MEMBER_FIELDS = {
   executors: listOf(text(), 'how it can do the work of jobs: it gets only jobs of these executors'),
   drained_by: optional(text('who drained it, as far as the server knows')),
 };
-/** As Dkron's `/v1/leader`. */
+/** Compatible with Dkron's `/v1/leader`. */
 export const LEADER = object(MEMBER_FIELDS, 'Leader');
 const LISTED_MEMBER = { ...MEMBER_FIELDS, id: text('its id'), statusText: word(['alive', 'left', 'failed']) };
 export const MEMBER = object(LISTED_MEMBER, 'Member');

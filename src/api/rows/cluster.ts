@@ -1,4 +1,4 @@
-/** Operations on nodes, shared limits and the servers of the cluster. */
+/** Operation definitions for nodes, shared limits, settings and cluster membership. */
 import { anything, listOf, text } from '../../base/shape.ts';
 import { UNITS_MAX } from '../../jobs/run-fields.ts';
 import { ZONE } from '../../jobs/zone-names.ts';

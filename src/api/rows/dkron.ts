@@ -1,4 +1,4 @@
-/** Operations of Dkron that Carillon has for those who come from there. */
+/** Operation definitions for Dkron compatibility and migration. */
 import { listOf, object, optional, orNull, text, time, whole, word, yesNo } from '../../base/shape.ts';
 import { numberUpTo } from '../query-kinds.ts';
 import { JOB, JOB_DOCUMENT, PUT_OUTCOME } from './job-answers.ts';

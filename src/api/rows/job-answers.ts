@@ -1,4 +1,4 @@
-/** What answers hold on jobs, their nominal times and their schedules. */
+/** Response schemas for jobs, schedules and schedule outcomes. */
 import {
   as,
   extend,
@@ -72,7 +72,7 @@ function properties(fields: readonly Field<unknown>[]): NonNullable<Schema['prop
   );
 }
 
-/** As it is put: all fields but the name have a default. */
+/** A job as clients submit it. Only the name is required. */
 export const JOB_DOCUMENT: Shape<Partial<JobDocument> & { readonly name: string; readonly command?: string }> = {
   schema: { title: 'JobDocument', type: 'object', properties: properties(DOCUMENT_FIELDS), required: ['name'] },
 };
@@ -80,7 +80,7 @@ export type { JobDocument };
 
 const OWN = object(OWN_FIELDS);
 
-/** Fields that came later than the first release are left out where they are at their default. */
+/** Fields added after the first release are omitted at their default. */
 export const JOB: Shape<JobDocument & ValueOf<typeof OWN>> = {
   schema: {
     title: 'Job',
@@ -91,7 +91,7 @@ export const JOB: Shape<JobDocument & ValueOf<typeof OWN>> = {
 };
 export type Job = ValueOf<typeof JOB>;
 
-/** A nominal time with its run, or a stretch of nominal times with one outcome. */
+/** One scheduled time with its run, or a range of times with the same outcome. */
 const FIRE_FIELDS = {
   outcome: word(['open', 'ran', 'skipped', 'missed'], 'what became of the nominal time'),
   reason: text('why it did not run; may be empty'),
@@ -108,7 +108,7 @@ const FIRE_FIELDS = {
 export const FIRE = object(FIRE_FIELDS, 'Fire');
 export type Fire = ValueOf<typeof FIRE>;
 
-/** With how its run fared, for as long as that is kept. */
+/** A fire with its run's state, while the run is retained. */
 export const PAST_FIRE = object(
   {
     ...FIRE_FIELDS,
@@ -243,15 +243,15 @@ export const STARTS = object(
 );
 export type Starts = ValueOf<typeof STARTS>;
 
-/** As it is stored, with what should not be overlooked. */
+/** The stored job, with any warnings. */
 export const PUT_JOB = extend(JOB, { warnings: optional(listOf(text(), 'what should not be overlooked')) });
-/** The job as its run has left it. */
+/** The job after the run, together with the run. */
 export const RUN_OF_JOB = extend(JOB, {
   repeated: optional(yesNo('`true`: an earlier call with the same request id has begun the run')),
   run: STARTED_RUN,
 });
 
-/** Of one job its own; else what is paused by a label. */
+/** The job, if one job was paused; otherwise the active shared pauses. */
 export const PAUSE_RESULT = oneOf(JOB, PAUSES);
-/** Of one job a line; else a list of lines. */
+/** One timeline for a named job; otherwise a list. */
 export const SCORE = oneOf(SCORE_LINE, listOf(SCORE_LINE));

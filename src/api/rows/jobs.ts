@@ -1,4 +1,4 @@
-/** Operations on jobs, and on what falls due. */
+/** Operation definitions for jobs and schedules. */
 import { listOf } from '../../base/shape.ts';
 import {
   durationUpToDay,

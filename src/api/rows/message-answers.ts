@@ -1,4 +1,3 @@
-/** What the operations on messages answer. */
 import { listOf, object, orNull, text, time, type ValueOf, whole, word } from '../../base/shape.ts';
 import { HAPPENINGS, type Happening } from '../../jobs/happening.ts';
 

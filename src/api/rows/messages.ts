@@ -1,4 +1,4 @@
-/** Operations on messages about jobs. */
+/** Operation definitions and response schemas for notifications. */
 import { listOf } from '../../base/shape.ts';
 import { numberUpTo, plain } from '../query-kinds.ts';
 import { MESSAGES, TESTED } from './message-answers.ts';

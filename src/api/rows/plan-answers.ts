@@ -1,4 +1,4 @@
-/** What the answer of `plan` holds. */
+/** The response schema of `plan`. */
 import {
   as,
   listOf,

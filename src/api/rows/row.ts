@@ -1,4 +1,4 @@
-/** What the table says of an operation, and of each field that it reads. Several operations read the fields at the end. */
+/** The types of operation definitions, and the request fields that several operations share. */
 import type { Shape } from '../../base/shape.ts';
 import type { Role } from '../../jobs/role.ts';
 import { ON_SAME_KEY, PRIORITY_MAX } from '../../jobs/run-terms.ts';
@@ -16,17 +16,17 @@ import {
   yesOrNo,
 } from '../query-kinds.ts';
 
-/** A field of the query, or of a body, with its meaning for the manual. */
+/** A query or body field, with its description for the reference. */
 export interface Param<Value = unknown> extends QueryKind<Value>, Privilege {
   readonly meaning: string;
 }
 
 interface Privilege {
-  /** The least role that may give the field, if it is above that of the operation. */
+  /** The minimum role for setting this field, if higher than the operation's. */
   readonly role?: Role;
 }
 
-/** By `metadata[key]=value` in an address, by an object over NATS: `readMetadata` reads it. */
+/** A map field: `metadata[key]=value` in a URL, or an object over NATS. See `readMetadata`. */
 export interface MapParam extends Privilege {
   readonly meaning: string;
   readonly isMap: true;
@@ -35,37 +35,37 @@ export interface MapParam extends Privilege {
 export type Params = Readonly<Record<string, Param | MapParam>>;
 
 export interface OperationRow {
-  /** What it does, as a line for the manual; begins with a verb. */
+  /** A one-line description for the reference, starting with a verb. */
   readonly does: string;
-  /** The least role that may call it. */
+  /** The minimum role. */
   readonly role: Role;
-  /** The least role for calls without one of these fields of the query, if it is above that of the operation. */
+  /** A higher minimum role for requests that omit the given query field. */
   readonly roleWithout?: Readonly<Record<string, Role>>;
-  /** Methods and paths. Our own client takes the first for which it has all names. */
+  /** Methods and paths. Our client uses the first route for which it has all parameters. */
   readonly http: readonly string[];
-  /** Below `carillon.<cluster>.api.`; null: not by NATS. */
+  /** The subject below `carillon.<cluster>.api.`; null if HTTP only. */
   readonly nats: string | null;
-  /** Fields of the query, beside `pretty` and `consistent`. */
+  /** Query fields, in addition to `pretty` and `consistent`. */
   readonly query?: Params;
-  /** What its body may say, as a JSON object; over NATS these stand beside the name. */
+  /** Fields of the JSON body. Over NATS, they share one object with the name and query. */
   readonly fields?: Params;
-  /** What it is about is its body: over NATS too, where it stands bare. */
+  /** The schema of a body that is a whole document. Over NATS, it is the entire message. */
   readonly body?: Shape;
-  /** Of a success. */
+  /** The schema of a successful response. */
   readonly answer: Shape;
-  /** The status of a success. Default: 200. */
+  /** The success status. Default: 200. */
   readonly status?: number;
-  /** The answer comes as events without an end, or as text. */
+  /** The response is an event stream or streamed text. */
   readonly isStream?: true;
-  /** The answer is a file in this format, by HTTP alone. */
+  /** The response is a file of this type. HTTP only. */
   readonly file?: 'application/gzip';
-  /** What it changes; absent: nothing. */
+  /** What the operation modifies, if anything. */
   readonly changes?: 'jobs' | 'runs' | 'nodes' | 'limits' | 'cluster';
-  /** The feature level from which on all servers can do it. Default: 1. */
+  /** The required feature level. Default: 1. */
   readonly level?: number;
-  /** It asks for no token, and says itself who may call it. */
+  /** Needs no token; the handler authenticates the caller itself. */
   readonly isOpen?: true;
-  /** It looks at rows that any server has: see `look` in `operations.ts`. */
+  /** Any server can answer from its local state; see `operations.ts`. */
   readonly isRead?: true;
 }
 
@@ -81,7 +81,7 @@ export const PAGE = {
   _end: param(wholeNumber, 'the first item after the page'),
 };
 
-/** Which jobs are listed, and in which order. */
+/** Filters and ordering for job lists. */
 export const WHICH_JOBS = {
   metadata: LABELS,
   q: param(plain, 'a part of the name or display name, in any case'),
@@ -104,13 +104,13 @@ export const WAITING = {
   timeout: param(durationUpToDay, 'how long to wait for the end, at most and by default `60m`; then 202'),
 };
 
-/** Of calls that begin a run. */
+/** Query fields of operations that start a run. */
 export const BEGINNING = {
   ...WAITING,
   again: param(runId, 'the run that this request id began: if it has failed or was stopped, the job runs once more'),
 };
 
-/** When a run begins, and what becomes of it if there is another one like it. */
+/** Enqueue options: start time, deduplication, ordering and priority. */
 export const TERMS = {
   at: param(plain, 'when the run begins: a time to come, such as `2027-01-31T09:30:00Z`, `18:00` or `Monday 06:00`'),
   delay: param(upToYears, 'how much later the run begins, such as `10m`. Default: as the job says, else at once'),
@@ -130,7 +130,7 @@ export const TERMS = {
   key_for: param(upToYears, 'how long the key stays taken at least, even if its run has ended'),
 } as const satisfies Params;
 
-/** What one run gets in place of what its job says. */
+/** Per-run overrides of a job. */
 export const ONE_RUN = {
   command: { ...param(plain, 'the command, for a shell; for jobs of the `shell` executor'), role: 'operator' },
   env: { isMap: true, role: 'operator', meaning: 'further variables of a `shell` job' },
@@ -140,5 +140,5 @@ export const ONE_RUN = {
   node: param(plain, 'the name of the node that runs it, one that has these tags'),
 } as const satisfies Params;
 
-/** Of each of many runs: whoever may run a job may give these. */
+/** Fields of each run in a batch. The runner role may set all of them. */
 export const SUBMITTED = { payload: ONE_RUN.payload, inputs: ONE_RUN.inputs, ...TERMS } as const satisfies Params;

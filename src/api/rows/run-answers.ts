@@ -1,4 +1,4 @@
-/** What answers hold on runs and their attempts. */
+/** Response schemas for runs and executions. */
 import {
   anything,
   as,
@@ -137,7 +137,7 @@ export const LISTED_RUN = object(
 );
 export type ListedRun = ValueOf<typeof LISTED_RUN>;
 
-/** A run that is over carries its attempts, one that goes on does not. */
+/** Includes the executions only if the run has finished. */
 export const STARTED_RUN = object({
   id: text('the run'),
   state: word(RUN_STATES, 'how far it is'),

@@ -1,4 +1,4 @@
-/** Operations on runs and their attempts. */
+/** Operation definitions for runs and executions. */
 import { anything, listOf } from '../../base/shape.ts';
 import {
   logPlaces,

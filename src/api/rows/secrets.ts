@@ -1,4 +1,4 @@
-/** Operations on secrets. None gives a value back. */
+/** Operation definitions and response schemas for secrets. No operation returns a secret's value. */
 import { listOf, object, optional, text, time, type ValueOf, whole, yesNo } from '../../base/shape.ts';
 import { plain } from '../query-kinds.ts';
 import { type OperationRow, param } from './row.ts';

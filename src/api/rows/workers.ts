@@ -1,4 +1,4 @@
-/** The operation by which programs do the work of jobs. */
+/** The definition and schemas of the `work` operation, which workers poll. */
 import {
   anything,
   as,
