@@ -6,14 +6,14 @@ import { writeInstant } from '../jobs/instant.ts';
 import type { Standing } from '../scheduler/state/audit-rows.ts';
 import type { AuditView } from './backend/list-audit.ts';
 import type { VersionView } from './backend/read-versions.ts';
-import { type Answer, type ApiContext, type Call, clockIn } from './call.ts';
+import { type Answer, type ApiContext, type Call, clockIn, indexHeader } from './call.ts';
 import { type ChangeJson, jobChanges, nameOfField, shownFields, writeDocument } from './job-changes.ts';
 import { type JsonOut, shorten, writeJson } from './json-text.ts';
 import { OPERATION_ROWS, OPERATIONS } from './operation-table.ts';
+import { unknownJob } from './problem.ts';
 import { putJob } from './put-jobs.ts';
 import { readFields } from './query.ts';
 import { writeAuditPlace } from './query-kinds.ts';
-import { indexHeader, unknownJob } from './read-operations.ts';
 
 export const AUDIT_CODE = {
   audit: listAudit,

@@ -11,10 +11,9 @@ import { isKnownKind, type RestoredRow, type RestoreStep } from '../scheduler/st
 import { readRow, type WrittenRow } from '../scheduler/state/row-bytes.ts';
 import { type Answer, type ApiContext, type Call, warningHeader } from './call.ts';
 import { checkJson, parseBody } from './json-text.ts';
-import { note } from './note.ts';
 import { OPERATIONS } from './operation-table.ts';
 import { fault, readFields } from './query.ts';
-import { done, submit } from './write-operations.ts';
+import { done, note, submit } from './submit.ts';
 
 export const BACKUPS = { backup: getBackup, restore: takeStep };
 

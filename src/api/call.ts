@@ -1,11 +1,11 @@
 /**
  * The transport-independent types of the API: the context that handlers use, requests, responses and streamed events.
  */
+
 import { CodedError } from '../base/errors.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
 import type { Clock } from '../base/time.ts';
 import type { SecretBox } from '../cluster/secret-box.ts';
-import type { StreamName } from '../executors/streams.ts';
 import type { WorkerAnswer, WorkerCall } from '../executors/workers/worker-call.ts';
 import type { Caller } from '../jobs/caller.ts';
 import type { WallClock } from '../jobs/instant.ts';
@@ -16,13 +16,13 @@ import { UTC, type Zones } from '../jobs/zone.ts';
 import type { WantedJob } from '../scheduler/state/intent.ts';
 import type { JobView } from '../scheduler/state/views.ts';
 import type { Changes } from '../scheduler/storage/changes.ts';
+import type { Refusal } from './access/audit-refusals.ts';
 import type { Lock, Rights } from './access/identify.ts';
-import type { Refusal } from './access/refusals.ts';
 import type { Tokens } from './access/tokens.ts';
 import type { Backend } from './backend/backend.ts';
 import type { JsonOut } from './json-text.ts';
-import type { Query } from './query.ts';
-import type { Tested } from './rows/message-answers.ts';
+import type { Gap, OutputPiece } from './output-text.ts';
+import type { Tested } from './rows/messages.ts';
 import type { OperationRow } from './rows/row.ts';
 import type { writeRun } from './views-json.ts';
 
@@ -239,13 +239,28 @@ export type LogEvent =
     })
   | (OfAttempt & WorkProgress & { readonly type: 'progress' });
 
-export type OutputPiece = {
-  readonly type: 'output';
-  /** `out` or `err` for a job with `streams: split`. */
-  readonly stream: StreamName;
-  /** Byte offset within the attempt's whole output. */
-  readonly offset: number;
-  readonly text: string;
-};
+/** Runs `wait`, enforcing the limit on waiting requests across all transports. */
+export async function whileWaiting<Value>(context: ApiContext, wait: () => Promise<Value>): Promise<Value> {
+  const { waiting, unlessRevoked } = context;
+  if (waiting.count >= waiting.countMax) {
+    const advice = 'ask without waiting, or try again';
+    throw new CodedError('overloaded', `${waiting.countMax} calls wait for runs already: ${advice}`);
+  }
+  waiting.count += 1;
+  // A wait abandoned by a token revocation still counts until it ends.
+  const waited = wait().finally(() => {
+    waiting.count -= 1;
+  });
+  return unlessRevoked?.(waited) ?? waited;
+}
 
-export type Gap = { readonly type: 'gap'; readonly offset: number; readonly bytes: number };
+export function indexHeader(index: number): Record<string, string> {
+  return { 'X-Carillon-Index': String(index) };
+}
+
+export function pageHeaders(page: { readonly total: number; readonly index: number }): Record<string, string> {
+  return { 'X-Total-Count': String(page.total), ...indexHeader(page.index) };
+}
+
+/** Keyed by HTTP parameter name. As in Dkron, only the first value of a repeated parameter is used. */
+export type Query = Readonly<Record<string, unknown>>;

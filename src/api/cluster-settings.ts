@@ -1,16 +1,37 @@
-/** Handlers for the cluster settings (job defaults and retention), which are initialised from flags on first start. */
+/** Handlers for nodes, health, shared limits and cluster settings. */
+
+import { CodedError } from '../base/errors.ts';
 import { formatDuration } from '../jobs/duration.ts';
+import { writeRate } from '../jobs/rate.ts';
+import type { LimitChange, SharedLimit } from '../jobs/shared-limit.ts';
 import { ZONE, zoneMistake } from '../jobs/zone-names.ts';
 import { type ClusterSettings, DEFAULT_KEEP_AUDIT_MS } from '../scheduler/state/settings.ts';
-import { type Answer, type ApiContext, type Call, mustBeKnownToAll } from './call.ts';
+import { whyNoLeader } from './backend/disk-facts.ts';
+import { type Answer, type ApiContext, type Call, indexHeader, mustBeKnownToAll, pageHeaders } from './call.ts';
+import { checkText, warningsOf } from './health-checks.ts';
 import type { JsonOut } from './json-text.ts';
 import { OPERATIONS } from './operation-table.ts';
-import { fault, readFields } from './query.ts';
-import { done, submit } from './write-operations.ts';
+import { problem } from './problem.ts';
+import { fault, readFields, readLimitChange } from './query.ts';
+import { tailOf } from './read-output.ts';
+import { done, submit } from './submit.ts';
+import { writeExecution, writeLeader, writeMember } from './views-json.ts';
 
 const FIELDS = OPERATIONS['settings-set'].query;
 
-export const CLUSTER_SETTINGS = { settings: getSettings, 'settings-set': setSettings };
+export const CLUSTER_SETTINGS = {
+  members: listMembers,
+  leader: getLeader,
+  isleader: getIsLeader,
+  health: getHealth,
+  'node-drain': (context: ApiContext, call: Call) => setDrained(context, call, 'drain-node'),
+  'node-undrain': (context: ApiContext, call: Call) => setDrained(context, call, 'undrain-node'),
+  limits: listLimits,
+  'limit-set': (context: ApiContext, call: Call) => setLimit(context, call, readLimitChange(call.query)),
+  'limit-delete': (context: ApiContext, call: Call) => setLimit(context, call, { units: null }),
+  settings: getSettings,
+  'settings-set': setSettings,
+};
 
 async function getSettings(context: ApiContext, _call: Call): Promise<Answer> {
   return answerOf(context, await context.backend.settings());
@@ -51,4 +72,81 @@ function answerOf({ backend }: ApiContext, settings: ClusterSettings): Answer {
     keep_audit: formatDuration(keepAuditMs),
   };
   return { status: 200, headers: {}, body };
+}
+
+async function listMembers(context: ApiContext, _call: Call): Promise<Answer> {
+  const page = await context.backend.members();
+  return { status: 200, headers: pageHeaders(page), body: page.items.map(writeMember) };
+}
+
+async function getLeader(context: ApiContext, _call: Call): Promise<Answer> {
+  const page = await context.backend.members();
+  const leader = page.items.find((view) => view.isLeader);
+  if (leader === undefined) {
+    const { checks } = await context.backend.health();
+    return problem('no-leader', whyNoLeader(checks) ?? 'no server leads now: an election takes about a second');
+  }
+  return { status: 200, headers: indexHeader(page.index), body: writeLeader(leader) };
+}
+
+async function getIsLeader(context: ApiContext, _call: Call): Promise<Answer> {
+  const { isLeader } = await context.backend.health();
+  const body = isLeader ? 'I am a leader' : 'I am a follower';
+  return { status: isLeader ? 200 : 404, headers: {}, body };
+}
+
+async function getHealth(context: ApiContext, _call: Call): Promise<Answer> {
+  const health = await context.backend.health();
+  const issues = health.checks.filter((check) => !check.isOk).map(checkText);
+  const warnings = warningsOf(health.checks);
+  const isHealthy = issues.length === 0;
+  const body = {
+    status: isHealthy ? 'healthy' : 'unhealthy',
+    ...(isHealthy ? {} : { issues }),
+    ...(warnings.length === 0 ? {} : { warnings }),
+    leader: health.isLeader,
+    leader_name: health.leader?.name ?? null,
+    term: health.term,
+    applied_index: health.appliedIndex,
+    commit_index: health.commitIndex,
+    zone_data: context.zones.version,
+  };
+  return { status: isHealthy ? 200 : 503, headers: {}, body };
+}
+
+/** Returns the member with its running executions. */
+async function setDrained(context: ApiContext, call: Call, type: 'drain-node' | 'undrain-node'): Promise<Answer> {
+  const { backend } = context;
+  if (call.name === '') throw new CodedError('invalid', 'name is missing: say which node, as members lists them');
+  const { node, name } = done(await submit(context, call, { type, name: call.name }), 'node');
+  const [members, busy] = await Promise.all([backend.members(), backend.busy()]);
+  const member = members.items.find((view) => view.node === node);
+  if (member === undefined) throw new CodedError('not-found', `node '${name}' was forgotten meanwhile`);
+  const running = busy.items.filter((view) => view.node === node);
+  const body = { ...writeMember(member), running: running.map((view) => writeExecution(view, tailOf(view))) };
+  return { status: 200, headers: {}, body };
+}
+
+async function listLimits({ backend }: ApiContext, _call: Call): Promise<Answer> {
+  const { limits, index } = await backend.limits();
+  return answerLimits(limits, indexHeader(index));
+}
+
+async function setLimit(context: ApiContext, call: Call, change: Omit<LimitChange, 'name'>): Promise<Answer> {
+  const { units, rate } = change;
+  if (rate !== undefined || units === undefined) await mustBeKnownToAll(context, "'rate'", 9);
+  const intent = { type: 'set-limit', name: call.name, ...change } as const;
+  // Without a rate, the hash input stays as in older builds.
+  const body = JSON.stringify(rate === undefined ? units : [units, rate]);
+  const { limits } = done(await submit(context, call, intent, { body }), 'limits');
+  return answerLimits(limits);
+}
+
+function writeLimit({ name, units, used, rate }: SharedLimit) {
+  return { name, units, used, ...(rate === undefined ? {} : { rate: writeRate(rate) }) };
+}
+
+function answerLimits(limits: readonly SharedLimit[], headers: Answer['headers'] = {}): Answer {
+  const sorted = limits.toSorted((left, right) => (left.name < right.name ? -1 : 1));
+  return { status: 200, headers, body: sorted.map(writeLimit) };
 }

@@ -12,8 +12,8 @@ import { OPERATIONS } from './operation-table.ts';
 import { FAULTS_MAX, invalid, problem } from './problem.ts';
 import { putList } from './put-list.ts';
 import { readFields } from './query.ts';
+import { done, requestIdOf, submit } from './submit.ts';
 import { unknownFieldWarnings, withFieldNames } from './unknown-fields.ts';
-import { done, requestIdOf, submit } from './write-operations.ts';
 
 export const DKRON = {
   'restore-jobs': restoreJobs,

@@ -4,9 +4,8 @@ import { pauseOn } from '../base/time.ts';
 import { type Changes, isNothing, joinChanges, NOTHING_CHANGED } from '../scheduler/storage/changes.ts';
 import { NAMED_JOBS_MAX } from './backend/change-feed.ts';
 import type { Answer, AnswerEvent, ApiContext, Call, ChangeEvent } from './call.ts';
-import { problem } from './problem.ts';
+import { problem, unknownJob } from './problem.ts';
 import { readEventsQuery } from './query.ts';
-import { unknownJob } from './read-operations.ts';
 
 /** After each event, further changes are coalesced for this long. */
 const GATHER_MS = 250;

@@ -1,4 +1,5 @@
 /** Serialises jobs for clients: Dkron's fields, with Go's zero values, plus Carillon's own. */
+
 import { callerText } from '../jobs/caller.ts';
 import type { Field } from '../jobs/field.ts';
 import { writeInstant } from '../jobs/instant.ts';
@@ -6,9 +7,10 @@ import { fullJob } from '../jobs/job.ts';
 import { JOB_FIELDS } from '../jobs/job-fields.ts';
 import { isOver } from '../jobs/pause.ts';
 import { WRITTEN_INPUT } from '../jobs/written-input.ts';
+import { oldZoneWarning } from '../jobs/zone-names.ts';
 import type { Quarantine, Taken } from '../scheduler/state/status-row.ts';
 import type { JobView, MissView, PauseView } from '../scheduler/state/views.ts';
-import type { Answer } from './call.ts';
+import { type Answer, type ApiContext, warningHeader } from './call.ts';
 import type { JsonOut } from './json-text.ts';
 import { writeArrival, writeInstantOrNull, writeInstantOrZero } from './views-json.ts';
 import { writeOptions } from './written-options.ts';
@@ -151,4 +153,18 @@ export function writePause({ reason, sinceMs, untilMs, label, by }: PauseView): 
 
 function writeMiss({ firstMs, lastMs, count, reason }: MissView): JobJson {
   return { first: writeInstant(firstMs), last: writeInstant(lastMs), count, reason };
+}
+
+export function jobPath(name: string): string {
+  return `/v1/jobs/${encodeURIComponent(name)}`;
+}
+
+/** Warns about stored time zones that are no longer accepted, naming the first job that uses each. */
+export function zoneWarning({ zones }: ApiContext, jobs: readonly JobView[]): Record<string, string> {
+  const named = new Map(jobs.toReversed().map(({ zone, job }) => [zone, job.name]));
+  const warnings = [...named].flatMap(([zone, name]) => {
+    const warning = oldZoneWarning(zones, zone);
+    return warning === undefined ? [] : [`job ${name}: ${warning}`];
+  });
+  return warningHeader(warnings);
 }

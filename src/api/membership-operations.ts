@@ -8,9 +8,9 @@ import type { KnownServer, KnownServers } from './backend/backend.ts';
 import { whyNoLeader } from './backend/disk-facts.ts';
 import type { Answer, ApiContext, Call } from './call.ts';
 import { shorten } from './json-text.ts';
-import { note } from './note.ts';
 import { problem } from './problem.ts';
 import { readServerQuery } from './query.ts';
+import { note } from './submit.ts';
 
 export const MEMBERSHIP = {
   cluster: getCluster,

@@ -7,9 +7,9 @@ import type { MessageView } from './backend/list-messages.ts';
 import type { Answer, ApiContext, Call } from './call.ts';
 import { shorten } from './json-text.ts';
 import { OPERATIONS } from './operation-table.ts';
+import { unknownJob } from './problem.ts';
 import { readFields } from './query.ts';
-import { unknownJob } from './read-operations.ts';
-import type { Messages, Tested, WaitingMessage } from './rows/message-answers.ts';
+import type { Messages, Tested, WaitingMessage } from './rows/messages.ts';
 import { writeInstantOrNull } from './views-json.ts';
 
 const LIMIT = 100;

@@ -1,10 +1,10 @@
 /** Turns execution output into text: decodes chunks, prefixes lines with node names, and appends the failure reason. */
+
 import { stripVTControlCharacters } from 'node:util';
 import { readableText } from '../base/readable-text.ts';
 import { continuationBytes, unfinishedBytes } from '../base/text.ts';
 import type { StreamName } from '../executors/streams.ts';
 import { formatDuration } from '../jobs/duration.ts';
-import type { AnswerEvent, Gap, OutputPiece } from './call.ts';
 import { shorten } from './json-text.ts';
 
 const NO_BYTES = new Uint8Array(0);
@@ -89,18 +89,6 @@ export class OutputLines {
   }
 }
 
-/** Renders log events as plain text, marking any gaps. */
-export async function* plainText(events: AsyncGenerator<AnswerEvent>): AsyncGenerator<string> {
-  let lines = new OutputLines(false);
-  for await (const told of events) {
-    const event = told?.event;
-    if (event?.type === 'run') lines = new OutputLines(event.run.targets > 1);
-    if (event?.type === 'output') yield lines.take(event);
-    if (event?.type === 'gap') yield lines.take({ ...event, text: `carillon: ${gapText(event)}\n` });
-    if (event?.type === 'execution-ended') yield lines.rest(event);
-  }
-}
-
 export function gapText({ bytes }: { readonly bytes: number }): string {
   return `${bytes} bytes of output are missing`;
 }
@@ -152,3 +140,14 @@ export function lastLine(output: string): string {
 }
 
 const LAST_LINE_MAX = 300;
+
+export type OutputPiece = {
+  readonly type: 'output';
+  /** `out` or `err` for a job with `streams: split`. */
+  readonly stream: StreamName;
+  /** Byte offset within the attempt's whole output. */
+  readonly offset: number;
+  readonly text: string;
+};
+
+export type Gap = { readonly type: 'gap'; readonly offset: number; readonly bytes: number };

@@ -14,9 +14,8 @@ import { runsLeft } from '../scheduler/state/max-runs.ts';
 import { type Answer, type ApiContext, type Call, warningHeader } from './call.ts';
 import { secondOpinion } from './job-document.ts';
 import { shorten } from './json-text.ts';
-import { invalid } from './problem.ts';
+import { invalid, unknownJob } from './problem.ts';
 import { readPreviewQuery } from './query.ts';
-import { unknownJob } from './read-operations.ts';
 
 /** Previews a stored job's schedule, or the expression in the query, which is validated as for a put. */
 export async function previewSchedule(context: ApiContext, call: Call): Promise<Answer> {

@@ -194,3 +194,11 @@ export function notHere(method: string, path: string): string {
   if (instead === undefined) return `${shown} is not an operation of this API`;
   return `${shown} is an operation of Dkron that Carillon does not have: ${instead}`;
 }
+
+export function unknownJob(name: string): CodedError {
+  return new CodedError('not-found', `there is no job ${quotedName(name)}`);
+}
+
+export function quotedName(name: string): string {
+  return `'${shorten(JSON.stringify(name).slice(1, -1), 78)}'`;
+}

@@ -3,11 +3,11 @@ import { sha256Hex } from '../base/hash.ts';
 import { unknownLimit } from '../jobs/shared-limit.ts';
 import { startsBy } from '../jobs/starts-by.ts';
 import { type Answer, type ApiContext, type Call, warningHeader } from './call.ts';
-import { jobAnswer, writeJob } from './job-json.ts';
+import { jobAnswer, jobPath, writeJob } from './job-json.ts';
 import { readExpected, withStoredJob } from './preconditions.ts';
 import { writePreview } from './preview-schedule.ts';
+import { done, submit } from './submit.ts';
 import { readWish, refusalOf, refusalOfPut, type Wish, warningsOf } from './wanted-job.ts';
-import { done, jobPath, submit } from './write-operations.ts';
 
 export async function putJob(context: ApiContext, call: Call): Promise<Answer> {
   const wish = await readWish(context, call);

@@ -15,8 +15,8 @@ import { writeJob } from './job-json.ts';
 import { checkJson, type JsonOut, LIST_JOBS_MAX, parseBody, shorten, TOGETHER_MAX } from './json-text.ts';
 import { invalid, problem } from './problem.ts';
 import { putAlone } from './put-jobs.ts';
+import { done, requestIdOf, submit } from './submit.ts';
 import { refusalOfPut, type Wish, warningsOf, wishOf } from './wanted-job.ts';
-import { done, requestIdOf, submit } from './write-operations.ts';
 import { withWrittenTexts } from './written-options.ts';
 
 /** The size limit of a log entry. */

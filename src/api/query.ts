@@ -1,20 +1,20 @@
 /** Parses request queries: the URL query string over HTTP, or the fields of a JSON object over NATS. */
 import type { CodedError, Fault } from '../base/errors.ts';
 import { kindOf } from '../jobs/field-kinds.ts';
-import type { WallClock } from '../jobs/instant.ts';
+import { type WallClock, writeInstantIn } from '../jobs/instant.ts';
+import { readEnd, UNTIL } from '../jobs/pause.ts';
 import type { LimitChange } from '../jobs/shared-limit.ts';
+import type { ZoneTable } from '../jobs/zone.ts';
 import type { ExecutionOrder } from './backend/list-executions.ts';
 import type { JobFilter } from './backend/list-jobs.ts';
 import type { FireRange } from './backend/read-fires.ts';
+import type { Query } from './call.ts';
 import { shorten, shortenValue } from './json-text.ts';
 import { OPERATIONS, QUERY_EVERYWHERE } from './operation-table.ts';
 import { FAULTS_MAX, invalid } from './problem.ts';
 import { LOGS_END, type LogPlaces, type QueryKind } from './query-kinds.ts';
 import { FIRES_MAX } from './rows/jobs.ts';
 import type { MapParam, PAGE } from './rows/row.ts';
-
-/** Keyed by HTTP parameter name. As in Dkron, only the first value of a repeated parameter is used. */
-export type Query = Readonly<Record<string, unknown>>;
 
 const HOUR_MS = 3_600_000;
 const WAIT_DEFAULT_MS = HOUR_MS;
@@ -198,4 +198,16 @@ export function readMetadata(query: Query): Record<string, string> {
 
 export function fault(field: string, value: unknown, allowed: string, message: string): CodedError {
   return invalid('', [{ field: shorten(field, 80), value: shortenValue(value), allowed, message }]);
+}
+
+/** Throws if the time is invalid or more than `graceMs` in the past. */
+export function readToCome(field: string, text: string, clock: WallClock, graceMs = 0): number {
+  const atMs = readEnd(text, clock);
+  if (atMs === undefined) throw fault(field, text, UNTIL, 'cannot be read as a time');
+  if (atMs <= clock.nowMs - graceMs) throw fault(field, text, UNTIL, hasPassed(atMs, clock.zone));
+  return atMs;
+}
+
+function hasPassed(atMs: number, zone: ZoneTable): string {
+  return `has passed: it was read as ${writeInstantIn(atMs, zone)} on the clock of ${zone.zone}`;
 }

@@ -7,13 +7,22 @@ import { startsBy } from '../jobs/starts-by.ts';
 import { runView } from '../scheduler/state/reader.ts';
 import type { JobView } from '../scheduler/state/views.ts';
 import type { FailureFilter, JobFailures } from './backend/list-failures.ts';
-import { type Answer, type ApiContext, type Call, clockIn, warningHeader, withWarnings } from './call.ts';
+import {
+  type Answer,
+  type ApiContext,
+  type Call,
+  clockIn,
+  indexHeader,
+  type Query,
+  warningHeader,
+  withWarnings,
+} from './call.ts';
 import { writeJob, writePause } from './job-json.ts';
 import type { JsonOut } from './json-text.ts';
 import { OPERATIONS } from './operation-table.ts';
 import { lastLine } from './output-text.ts';
-import { fault, type Query, readFields, readJobsQuery, readMetadata } from './query.ts';
-import { indexHeader, unknownJob } from './read-operations.ts';
+import { unknownJob } from './problem.ts';
+import { fault, readFields, readJobsQuery, readMetadata } from './query.ts';
 import { RunWords } from './run-words.ts';
 import { writeInstantOrNull } from './views-json.ts';
 

@@ -7,11 +7,11 @@ import { runsLeft } from '../scheduler/state/max-runs.ts';
 import type { FireView, JobView } from '../scheduler/state/views.ts';
 import type { Backend } from './backend/backend.ts';
 import type { StartsRange } from './backend/count-starts.ts';
-import { type Answer, type ApiContext, type Call, clockIn, clockOf, withWarnings } from './call.ts';
+import { type Answer, type ApiContext, type Call, clockIn, clockOf, type Query, withWarnings } from './call.ts';
 import type { JsonOut } from './json-text.ts';
 import { OPERATIONS } from './operation-table.ts';
-import { fault, type Query, readFields, readJobsQuery } from './query.ts';
-import { unknownJob } from './read-operations.ts';
+import { unknownJob } from './problem.ts';
+import { fault, readFields, readJobsQuery } from './query.ts';
 import { writeFire, writeRun } from './views-json.ts';
 
 type Range = ReturnType<typeof readScoreQuery>;

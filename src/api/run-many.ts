@@ -17,20 +17,19 @@ import { missingParents } from '../jobs/starts-by.ts';
 import { COMMAND_ITEMS_MAX } from '../scheduler/state/command.ts';
 import type { ManyRuns, RunOutcome } from '../scheduler/state/intent.ts';
 import type { JobView, ListedRun } from '../scheduler/state/views.ts';
-import { type Answer, type ApiContext, type Call, clockIn, clockOf } from './call.ts';
+import { type Answer, type ApiContext, type Call, clockIn, clockOf, whileWaiting } from './call.ts';
 import { checkJson, type JsonOut, parseBody, parseJson, shorten } from './json-text.ts';
 import { OPERATIONS, QUERY_EVERYWHERE } from './operation-table.ts';
-import { invalid, problem } from './problem.ts';
+import { invalid, problem, unknownJob } from './problem.ts';
 import { readFields } from './query.ts';
-import { unknownJob, whileWaiting } from './read-operations.ts';
+import { readRunsQuery, writeRunPlace } from './read-operations.ts';
 import { SUBMITTED } from './rows/row.ts';
 import { RUN_OPERATIONS } from './rows/runs.ts';
 import { changeOf } from './run-change.ts';
 import { mustNameNoSecret } from './run-operations.ts';
 import { readTerms, writtenTerms } from './run-terms.ts';
-import { readRunsQuery, writeRunPlace } from './runs-query.ts';
+import { done, requestIdOf, submit } from './submit.ts';
 import { writeInstantOrNull } from './views-json.ts';
-import { done, requestIdOf, submit } from './write-operations.ts';
 
 export const MANY = { 'run-many': runMany, batch: getBatch, 'run-again': runAgain };
 

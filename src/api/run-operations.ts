@@ -10,14 +10,14 @@ import { secretsOfCaller } from '../jobs/secrets/named-secrets.ts';
 import type { Intent } from '../scheduler/state/intent.ts';
 import { tooLow } from './access/authorize.ts';
 import type { Submitted } from './backend/backend.ts';
-import { type Answer, type ApiContext, type Call, clockIn, mustBeKnownToAll } from './call.ts';
-import { writeJob } from './job-json.ts';
-import { invalid, problem } from './problem.ts';
+import { type Answer, type ApiContext, type Call, clockIn, mustBeKnownToAll, whileWaiting } from './call.ts';
+import { jobPath, writeJob } from './job-json.ts';
+import { invalid, problem, unknownJob } from './problem.ts';
 import { fault, readRunQuery } from './query.ts';
-import { unknownJob, whileWaiting, writeFinishedRun } from './read-operations.ts';
+import { writeFinishedRun } from './read-operations.ts';
 import { changeOf, hasForeignBody, mustBeReadByAll, payloadText, readPast, readWantedChange } from './run-change.ts';
 import { readTerms, writtenTerms } from './run-terms.ts';
-import { done, jobPath, requestIdOf, submit } from './write-operations.ts';
+import { done, requestIdOf, submit } from './submit.ts';
 
 export const RUNS = {
   run: runJob,

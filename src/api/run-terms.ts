@@ -4,8 +4,7 @@ import type { WallClock } from '../jobs/instant.ts';
 import type { Job, Json } from '../jobs/job.ts';
 import { storedKey } from '../jobs/repeat-key.ts';
 import type { RunTerms } from '../jobs/run-terms.ts';
-import { readToCome } from './past-time.ts';
-import { fault, readFields } from './query.ts';
+import { fault, readFields, readToCome } from './query.ts';
 import { TERMS } from './rows/row.ts';
 
 type Wanted = Readonly<Record<string, Json>>;

@@ -20,7 +20,7 @@ import { type Answer, type ApiContext, type Call, warningHeader } from './call.t
 import { parseJson, shorten } from './json-text.ts';
 import { invalid } from './problem.ts';
 import type { Secret } from './rows/secrets.ts';
-import { done, submit } from './write-operations.ts';
+import { done, submit } from './submit.ts';
 
 export const SECRETS = {
   secrets: listSecrets,

@@ -16,7 +16,7 @@ import type { Answer, ApiContext, Call } from './call.ts';
 import { parseJson } from './json-text.ts';
 import { RefusalError } from './problem.ts';
 import { changeOf } from './run-change.ts';
-import { done, submit } from './write-operations.ts';
+import { done, submit } from './submit.ts';
 
 export const EVENT_CODE = { hook: callHook };
 

@@ -1,28 +1,32 @@
-/** Handlers that delete, enable, pause and acknowledge jobs, drain nodes and manage shared limits. */
-import assert from 'node:assert/strict';
-import { CodedError } from '../base/errors.ts';
-import { sha256Hex } from '../base/hash.ts';
+/** Handlers that read, delete, enable, pause and acknowledge jobs. */
 import { nearestName } from '../base/nearest-name.ts';
 import { isJsonMap } from '../jobs/field-kinds.ts';
 import { isOver, readUntil, UNTIL } from '../jobs/pause.ts';
-import { writeRate } from '../jobs/rate.ts';
-import type { LimitChange, SharedLimit } from '../jobs/shared-limit.ts';
-import type { Expecting, Intent, PauseChange, Result } from '../scheduler/state/intent.ts';
+import type { Expecting, PauseChange } from '../scheduler/state/intent.ts';
 import type { JobView } from '../scheduler/state/views.ts';
-import type { Submitted } from './backend/backend.ts';
-import { type Answer, type ApiContext, type Call, clockIn, clockOf, mustBeKnownToAll, withWarnings } from './call.ts';
+import {
+  type Answer,
+  type ApiContext,
+  type Call,
+  clockIn,
+  clockOf,
+  indexHeader,
+  pageHeaders,
+  withWarnings,
+} from './call.ts';
 import { jsonOf } from './ignored-input.ts';
-import { isPlainJob, jobAnswer, writeJob, writePause } from './job-json.ts';
+import { isPlainJob, jobAnswer, jobPath, writeBriefJob, writeJob, writePause, zoneWarning } from './job-json.ts';
 import { OPERATIONS, QUERY_EVERYWHERE } from './operation-table.ts';
-import { readToCome } from './past-time.ts';
 import { readExpected, withStoredJob } from './preconditions.ts';
-import { RefusalError } from './problem.ts';
-import { fault, readFields, readJobsQuery, readLimitChange, readMetadata } from './query.ts';
-import { indexHeader, zoneWarning } from './read-operations.ts';
-import { tailOf } from './read-output.ts';
-import { writeExecution, writeMember } from './views-json.ts';
+import { unknownJob } from './problem.ts';
+import { fault, readFields, readFiresQuery, readJobsQuery, readMetadata, readToCome } from './query.ts';
+import { done, submit } from './submit.ts';
+import { writeFire } from './views-json.ts';
 
 export const WRITES = {
+  get: getJob,
+  list: listJobs,
+  fires: listFires,
   delete: deleteJob,
   toggle: toggleJob,
   enable: (context: ApiContext, call: Call) => setDisabled(context, call, false),
@@ -31,14 +35,7 @@ export const WRITES = {
   resume: (context: ApiContext, call: Call) => setPause(context, call, { of: readPauseQuery(call).of, pause: null }),
   take: takeJob,
   unquarantine: unquarantineJob,
-  'node-drain': (context: ApiContext, call: Call) => setDrained(context, call, 'drain-node'),
-  'node-undrain': (context: ApiContext, call: Call) => setDrained(context, call, 'undrain-node'),
-  limits: listLimits,
-  'limit-set': (context: ApiContext, call: Call) => setLimit(context, call, readLimitChange(call.query)),
-  'limit-delete': (context: ApiContext, call: Call) => setLimit(context, call, { units: null }),
 };
-
-const REQUEST_ID_BYTES_MAX = 255;
 
 function deleteJob(context: ApiContext, call: Call): Promise<Answer> {
   const { name } = call;
@@ -132,89 +129,6 @@ async function setPause(context: ApiContext, call: Call, change: PauseChange): P
   return { status: 200, headers: {}, body: pauses.filter((pause) => !isOver(pause, nowMs)).map(writePause) };
 }
 
-interface Submitting {
-  /** Request data beyond the operation and job. It is hashed, and a retry with the same request ID must match. */
-  readonly body?: Uint8Array | string;
-  readonly waitMs?: number | undefined;
-  /** See `Submission`. */
-  readonly again?: string | undefined;
-}
-
-/** Submits an intent and returns its result once it has been applied. Throws if the submission failed. */
-export async function submit(
-  context: ApiContext,
-  call: Call,
-  intent: Intent,
-  { body = '', waitMs, again }: Submitting = {},
-): Promise<Submitted> {
-  const requestId = requestIdOf(context, call);
-  const submission = {
-    requestId,
-    bodyHash: sha256Hex(body),
-    intent,
-    ...(call.by === undefined ? {} : { by: call.by }),
-    ...(again === undefined ? {} : { again }),
-  };
-  const result = await context.backend.submit(submission, waitMs);
-  if (result.type === 'failed') throw new CodedError(result.code, result.message);
-  return result;
-}
-
-/** Narrows a result to the expected type. Throws if the state machine refused the intent. */
-export function done<Type extends Result['type']>(result: Submitted, type: Type) {
-  if (result.type === 'refused') throw new RefusalError(result.code, result.message);
-  assert(result.type === type, `a result of another kind: ${result.type}`);
-  return result as Extract<Submitted, { readonly type: Type }>;
-}
-
-export function requestIdOf(context: ApiContext, call: Call): string {
-  const requestId = call.requestId ?? context.makeRequestId();
-  const sizeBytes = Buffer.byteLength(requestId, 'utf8');
-  if (sizeBytes > 0 && sizeBytes <= REQUEST_ID_BYTES_MAX) return requestId;
-  throw new CodedError('invalid', `the request id has ${sizeBytes} bytes: 1 to ${REQUEST_ID_BYTES_MAX} are allowed`);
-}
-
-export function jobPath(name: string): string {
-  return `/v1/jobs/${encodeURIComponent(name)}`;
-}
-
-/** Returns the member with its running executions. */
-async function setDrained(context: ApiContext, call: Call, type: 'drain-node' | 'undrain-node'): Promise<Answer> {
-  const { backend } = context;
-  if (call.name === '') throw new CodedError('invalid', 'name is missing: say which node, as members lists them');
-  const { node, name } = done(await submit(context, call, { type, name: call.name }), 'node');
-  const [members, busy] = await Promise.all([backend.members(), backend.busy()]);
-  const member = members.items.find((view) => view.node === node);
-  if (member === undefined) throw new CodedError('not-found', `node '${name}' was forgotten meanwhile`);
-  const running = busy.items.filter((view) => view.node === node);
-  const body = { ...writeMember(member), running: running.map((view) => writeExecution(view, tailOf(view))) };
-  return { status: 200, headers: {}, body };
-}
-
-async function listLimits({ backend }: ApiContext, _call: Call): Promise<Answer> {
-  const { limits, index } = await backend.limits();
-  return answerLimits(limits, indexHeader(index));
-}
-
-async function setLimit(context: ApiContext, call: Call, change: Omit<LimitChange, 'name'>): Promise<Answer> {
-  const { units, rate } = change;
-  if (rate !== undefined || units === undefined) await mustBeKnownToAll(context, "'rate'", 9);
-  const intent = { type: 'set-limit', name: call.name, ...change } as const;
-  // Without a rate, the hash input stays as in older builds.
-  const body = JSON.stringify(rate === undefined ? units : [units, rate]);
-  const { limits } = done(await submit(context, call, intent, { body }), 'limits');
-  return answerLimits(limits);
-}
-
-function writeLimit({ name, units, used, rate }: SharedLimit) {
-  return { name, units, used, ...(rate === undefined ? {} : { rate: writeRate(rate) }) };
-}
-
-function answerLimits(limits: readonly SharedLimit[], headers: Answer['headers'] = {}): Answer {
-  const sorted = limits.toSorted((left, right) => (left.name < right.name ? -1 : 1));
-  return { status: 200, headers, body: sorted.map(writeLimit) };
-}
-
 /** Requires exactly one of a job name, a label and `all=true`. */
 function readPauseQuery({ name, query }: Pick<Call, 'name' | 'query'>) {
   const { reason = '', until = '', all } = readFields(OPERATIONS.pause.query, query);
@@ -254,4 +168,30 @@ function mustReadEnd({ query, body }: Pick<Call, 'query' | 'body'>): void {
   for (const [name, value] of isJsonMap(sent) ? Object.entries(sent) : [])
     if (!Object.hasOwn(query, name) && nearestName(name, KNOWN) === 'until')
       throw fault(name, value, `?until= in the address, with ${UNTIL}`, 'is not read in the body');
+}
+
+async function getJob(context: ApiContext, call: Call): Promise<Answer> {
+  const found = await context.backend.job(call.name);
+  if (found === undefined) throw unknownJob(call.name);
+  const headers = { ...indexHeader(found.index), ...zoneWarning(context, [found.job]) };
+  const write = call.isCommandLine === true ? writeBriefJob : writeJob;
+  return jobAnswer(found.job, write(found.job, context.clock.now()), headers);
+}
+
+async function listJobs(context: ApiContext, call: Call): Promise<Answer> {
+  const { filter, warnings } = readJobsQuery(call.query, context.clock.now());
+  const page = await context.backend.jobs(filter);
+  const headers = { ...pageHeaders(page), ...zoneWarning(context, page.items) };
+  const nowMs = context.clock.now();
+  const write = call.isCommandLine === true ? writeBriefJob : writeJob;
+  const body = page.items.map((view) => write(view, nowMs));
+  return withWarnings({ status: 200, headers, body, isPlain: page.items.every(isPlainJob) }, warnings);
+}
+
+async function listFires(context: ApiContext, call: Call): Promise<Answer> {
+  const { backend } = context;
+  const range = readFiresQuery(call.query, await clockOf(context, call.name));
+  const page = await backend.fires(call.name, range);
+  if (page === undefined) throw unknownJob(call.name);
+  return { status: 200, headers: pageHeaders(page), body: { items: page.items.map(writeFire), next: page.next } };
 }

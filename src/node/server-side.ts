@@ -24,7 +24,7 @@ import {
   stateCheck,
 } from '../api/backend/disk-facts.ts';
 import { DiskReader } from '../api/backend/disk-reader.ts';
-import { readExecution } from '../api/backend/read-execution.ts';
+import { readExecution } from '../api/backend/list-executions.ts';
 import { secretsOfRun } from '../api/backend/secrets-of-run.ts';
 import { ServerBackend } from '../api/backend/server-backend.ts';
 import { readOutput } from '../executors/results/output-store.ts';

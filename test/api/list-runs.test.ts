@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { JobEntries } from '../../src/api/backend/job-entry.ts';
 import { listNewestRuns } from '../../src/api/backend/list-newest-runs.ts';
 import { listRuns, type RunFilter, type RunsPage } from '../../src/api/backend/list-runs.ts';
-import { readRunsQuery, writeRunPlace } from '../../src/api/runs-query.ts';
+import { readRunsQuery, writeRunPlace } from '../../src/api/read-operations.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import type { RunTerms } from '../../src/jobs/run-terms.ts';
 import { UTC } from '../../src/jobs/zone.ts';

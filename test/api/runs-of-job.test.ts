@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { listRuns, type RunFilter } from '../../src/api/backend/list-runs.ts';
 import { runsOfJob } from '../../src/api/backend/runs-of-job.ts';
-import { readRunsQuery } from '../../src/api/runs-query.ts';
+import { readRunsQuery } from '../../src/api/read-operations.ts';
 import { UTC } from '../../src/jobs/zone.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import { Machine, MINUTE_MS, NOON_MS } from '../scheduler/machine.ts';

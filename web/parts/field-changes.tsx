@@ -1,5 +1,5 @@
 /** Shows the old and new value of each field that differs between two job versions. */
-import type { FieldChange } from '../../src/api/rows/audit-answers.ts';
+import type { FieldChange } from '../../src/api/rows/answers.ts';
 import { isDocument } from '../draft.ts';
 
 const LENGTH_MAX = 160;

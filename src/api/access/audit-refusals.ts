@@ -1,12 +1,15 @@
 /**
- * Writes denied requests with known tokens to the audit log. Each server has one batch in flight at a time. Denials
+ * Counts, logs and audits denied requests with known tokens. Each server has one audit batch in flight at a time. Denials
  * beyond a per-minute limit are only counted, and the count is sent later.
  */
+
+import { rateLimited } from '../../base/rate-limited.ts';
+import type { Log, Metrics } from '../../base/telemetry.ts';
 import type { Clock } from '../../base/time.ts';
+import { type Caller, callerText } from '../../jobs/caller.ts';
 import { REFUSALS_PER_MINUTE } from '../../scheduler/state/audit.ts';
 import type { Note } from '../../scheduler/state/audit-rows.ts';
 import type { Backend } from '../backend/backend.ts';
-import type { Refusal } from './refusals.ts';
 
 const MINUTE_MS = 60_000;
 const SUM_EVERY_MS = 10_000;
@@ -72,4 +75,26 @@ export class RefusalNotes {
     this.#isBusy = false;
     if (this.#notes.length + this.#more > 0) this.#sendAfter(this.#notes.length > 0 ? 0 : SUM_EVERY_MS);
   }
+}
+
+/** A denied request. */
+export interface Refusal {
+  readonly by: Caller;
+  readonly operation: string;
+  /** The name or ID in the request; may be empty. */
+  readonly about: string;
+}
+
+const LINES_PER_MINUTE = 10;
+
+export function noteRefusals(context: {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly metrics: Metrics;
+}): (refusal: Refusal) => void {
+  const log = rateLimited(context.log, context.clock, LINES_PER_MINUTE);
+  return ({ by, operation, about }) => {
+    context.metrics.count('carillon_forbidden_total', { operation });
+    log.warn('a call was refused', { by: callerText(by), operation, about: about.slice(0, 100) });
+  };
 }

@@ -3,7 +3,7 @@ import { executorsOf } from '../../jobs/node-executors.ts';
 import type { NodeRow, OpenRow } from '../../scheduler/state/rows.ts';
 import type { ExecutionView, NodeView } from '../../scheduler/state/views.ts';
 import type { DiskReader } from './disk-reader.ts';
-import { readExecution } from './read-execution.ts';
+import { readExecution } from './list-executions.ts';
 
 /** Sorted by name. */
 export async function listNodes(reader: DiskReader, leader: string | null): Promise<NodeView[]> {

@@ -6,11 +6,10 @@ import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest }
 import { CodedError } from '../../base/errors.ts';
 import type { Lock, Rights } from '../access/identify.ts';
 import { bearerToken, hashOfToken } from '../access/token-text.ts';
-import { type Answer, isPresent } from '../call.ts';
+import { type Answer, isPresent, type Query } from '../call.ts';
 import { EVENTS_TYPE } from '../http-names.ts';
 import { BODY_BYTES_MAX, OF_A_JOB, writeJson, writePrettyJson } from '../json-text.ts';
 import { notHere, PROBLEM_TYPE, problem, problemOf } from '../problem.ts';
-import type { Query } from '../query.ts';
 import { answerBroken } from './fastify-client-error.ts';
 import { type DoorCertificate, HANDSHAKE_MS, refusePlainHttp, speakHttps } from './fastify-https.ts';
 import { listen } from './fastify-listen.ts';

@@ -6,11 +6,11 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { bearerToken } from '../access/token-text.ts';
 import { type ApiContext, type Call, type HookHeaders, type Operation, warningHeader } from '../call.ts';
 import { ignoredWarnings } from '../ignored-input.ts';
+import { jobPath } from '../job-json.ts';
 import { OPERATION_ROWS } from '../operation-table.ts';
 import { perform } from '../operations.ts';
 import { LINES_JOB } from '../run-operations.ts';
 import { UNTIL_HEADER } from '../until.ts';
-import { jobPath } from '../write-operations.ts';
 import {
   createDoor,
   type DoorOptions,

@@ -5,8 +5,7 @@ import type { Log, Metrics } from '../../base/telemetry.ts';
 import type { Clock } from '../../base/time.ts';
 import { tagsOfNode } from '../../jobs/placement.ts';
 import type { HealthView } from '../backend/backend.ts';
-import { type ApiContext, isPresent } from '../call.ts';
-import type { Query } from '../query.ts';
+import { type ApiContext, isPresent, type Query } from '../call.ts';
 
 interface ProbeBackend {
   health(): Promise<Pick<HealthView, 'checks'>>;

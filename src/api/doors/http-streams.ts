@@ -3,14 +3,14 @@
  * headers go out early and are followed by spaces, which JSON allows, until the body is ready: proxies time out after
  * 30 to 60 s of silence, and Node's `fetch` after five minutes.
  */
+
 import { PassThrough, Readable } from 'node:stream';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Clock, Timer } from '../../base/time.ts';
-import type { Answer, AnswerEvent, ApiContext } from '../call.ts';
+import type { Answer, AnswerEvent, ApiContext, Query } from '../call.ts';
 import { EVENTS_TYPE } from '../http-names.ts';
 import { writeJson } from '../json-text.ts';
-import { plainText } from '../output-text.ts';
-import type { Query } from '../query.ts';
+import { gapText, OutputLines } from '../output-text.ts';
 
 const TEXT_TYPE = 'text/plain; charset=utf-8';
 /** How long an event stream's client may stop reading. It costs only its buffer. */
@@ -112,4 +112,16 @@ export function sendWhenReady(clock: Clock, reply: FastifyReply, text: Promise<s
   void text.then((last) => body.end(last));
   // Otherwise nginx would buffer the spaces.
   return reply.header('X-Accel-Buffering', 'no').send(body);
+}
+
+/** Renders log events as plain text, marking any gaps. */
+export async function* plainText(events: AsyncGenerator<AnswerEvent>): AsyncGenerator<string> {
+  let lines = new OutputLines(false);
+  for await (const told of events) {
+    const event = told?.event;
+    if (event?.type === 'run') lines = new OutputLines(event.run.targets > 1);
+    if (event?.type === 'output') yield lines.take(event);
+    if (event?.type === 'gap') yield lines.take({ ...event, text: `carillon: ${gapText(event)}\n` });
+    if (event?.type === 'execution-ended') yield lines.rest(event);
+  }
 }

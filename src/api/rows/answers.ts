@@ -13,6 +13,7 @@ import {
   time,
   type ValueOf,
   whole,
+  yesNo,
 } from '../../base/shape.ts';
 
 /** A page of items with a cursor. */
@@ -77,3 +78,14 @@ export const QUARANTINE = object(
   },
   'Quarantine',
 );
+
+export const CHANGE = object(
+  {
+    field: text('the field; options of the executor as `executor_config.command`'),
+    before: anything('what it was; null: nothing was set'),
+    after: anything('what it is since then'),
+    secret: optional(yesNo('the values are not shown, since they may hold a secret')),
+  },
+  'FieldChange',
+);
+export type FieldChange = ValueOf<typeof CHANGE>;

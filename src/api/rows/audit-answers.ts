@@ -1,6 +1,5 @@
 /** Response schemas for the audit log and job versions. */
 import {
-  anything,
   as,
   extend,
   listOf,
@@ -13,19 +12,8 @@ import {
   whole,
   yesNo,
 } from '../../base/shape.ts';
-import { pageOf } from './answers.ts';
+import { CHANGE, pageOf } from './answers.ts';
 import { JOB_DOCUMENT } from './job-answers.ts';
-
-export const CHANGE = object(
-  {
-    field: text('the field; options of the executor as `executor_config.command`'),
-    before: anything('what it was; null: nothing was set'),
-    after: anything('what it is since then'),
-    secret: optional(yesNo('the values are not shown, since they may hold a secret')),
-  },
-  'FieldChange',
-);
-export type FieldChange = ValueOf<typeof CHANGE>;
 
 export const AUDITED = object(
   {

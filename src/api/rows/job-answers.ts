@@ -18,7 +18,7 @@ import {
 } from '../../base/shape.ts';
 import type { Field } from '../../jobs/field.ts';
 import { DOCUMENT_FIELDS, JOB_FIELDS, type JobDocument } from '../../jobs/job-fields.ts';
-import { PAUSE, PROBLEM, QUARANTINE, TAKEN } from './answers.ts';
+import { CHANGE, PAUSE, PROBLEM, QUARANTINE, TAKEN } from './answers.ts';
 import { ARRIVAL, RUN, RUN_STATES, STARTED_RUN } from './run-answers.ts';
 
 const MISS = object(
@@ -255,3 +255,21 @@ export const RUN_OF_JOB = extend(JOB, {
 export const PAUSE_RESULT = oneOf(JOB, PAUSES);
 /** One timeline for a named job; otherwise a list. */
 export const SCORE = oneOf(SCORE_LINE, listOf(SCORE_LINE));
+
+export const PLANNED = object(
+  {
+    name: orNull(text('as the document has it')),
+    outcome: word(['created', 'changed', 'unchanged', 'refused'], 'what would become of the job'),
+    modified_index: optional(orNull(whole('the version of the job, for `apply`; null: no job has the name'))),
+    disabled: optional(yesNo('`true`: the job is disabled and stays so, since the document says nothing of it')),
+    parents: optional(listOf(text(), 'the parent, its parent and so on, as far as they are stored')),
+    changes: optional(listOf(CHANGE, 'each field that would change')),
+    next_before: optional(listOf(time(), 'the next nominal times as the job is now')),
+    next_after: optional(listOf(time(), 'the next ones with the change')),
+    zone: optional(text('the time zone in which the schedule would be read')),
+    warnings: optional(listOf(text(), 'what a put would warn of')),
+    problem: optional(as(PROBLEM, 'why the job would be refused')),
+  },
+  'PlannedJob',
+);
+export type PlannedJob = ValueOf<typeof PLANNED>;

@@ -19,6 +19,7 @@ import {
   JOB_DOCUMENT,
   MISSED,
   PAUSE_RESULT,
+  PLANNED,
   PREVIEW,
   PUT_JOB,
   PUT_OUTCOME,
@@ -27,7 +28,6 @@ import {
   STARTS,
   WHY,
 } from './job-answers.ts';
-import { PLANNED } from './plan-answers.ts';
 import { BEGINNING, LABELS, ONE_RUN, type OperationRow, param, TERMS, WHICH_JOBS } from './row.ts';
 
 export const FIRES_MAX = 1_000;

@@ -2,7 +2,7 @@
  * Builds the plan for a set of job files. The server validates and diffs each job. Dependencies between jobs are
  * checked here, because the server sees only one batch at a time.
  */
-import type { PlannedJob } from '../../api/rows/plan-answers.ts';
+import type { PlannedJob } from '../../api/rows/job-answers.ts';
 import { CodedError } from '../../base/errors.ts';
 import { faultText, parseItems } from '../../client/client.ts';
 import { askList } from '../../client/pages.ts';

@@ -1,7 +1,7 @@
 /** Formatting for terminal output: tables, times, durations and job output. */
 import { stripVTControlCharacters } from 'node:util';
 import { shorten } from '../../api/json-text.ts';
-import type { FieldChange } from '../../api/rows/audit-answers.ts';
+import type { FieldChange } from '../../api/rows/answers.ts';
 import { CodedError } from '../../base/errors.ts';
 import { type ClientReply, parseReply } from '../../client/client.ts';
 import { writeInstant, writeInstantIn } from '../../jobs/instant.ts';

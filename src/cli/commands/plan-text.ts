@@ -1,5 +1,5 @@
 /** Formats a plan as text or JSON. */
-import type { PlannedJob } from '../../api/rows/plan-answers.ts';
+import type { PlannedJob } from '../../api/rows/job-answers.ts';
 import { type Document, textOf } from './client-command.ts';
 import type { JobPlan, PlannedPut } from './job-plan.ts';
 import { oneLine, shownTime } from './output.ts';

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { systemTurns } from '../../actors/system-turns.ts';
-import { RefusalNotes } from '../../api/access/audit-refusals.ts';
-import { noteRefusals } from '../../api/access/refusals.ts';
+import { noteRefusals, RefusalNotes } from '../../api/access/audit-refusals.ts';
 import { Tokens } from '../../api/access/tokens.ts';
 import { DiskReader } from '../../api/backend/disk-reader.ts';
 import { sendTraces } from '../../api/backend/otel-traces.ts';
