@@ -1,12 +1,12 @@
 import type { SaidRetry } from '../jobs/execution.ts';
 
-/** An attempt has failed as attempts do, and no code is at fault: its output shows the message, and no stack. */
+/** An expected failure of an attempt, as opposed to a bug. The output shows the message without a stack trace. */
 export class AttemptFailure extends Error {
   override readonly name = 'AttemptFailure';
-  /** In a few words, for lists: `no answer`, `exit code 3`. */
+  /** A short summary for listings, such as `no answer` or `exit code 3`. */
   readonly reason: string;
   readonly exitCode: number | null;
-  /** `lost`: the work may have been done. `held`: it had not begun when its time was over. Default: it has failed. */
+  /** `lost`: the work may have been done. `held`: it timed out before it could start. Defaults to `failed`. */
   readonly how: 'failed' | 'lost' | 'held';
   readonly retryInMs: SaidRetry | undefined;
 

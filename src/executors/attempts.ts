@@ -1,12 +1,13 @@
 /**
- * The attempts that this node was given, each between its execute and its finish.
+ * Tracks the attempts assigned to this node, from `execute` until they finish.
  *
  *   execute ─► known? session? startBy? room? ─► waiting ─slot, lease─► running ─► ended
  *                 └ refused, lost                   └ refused, cancelled
  *
- * An execution starts at most once, whatever is repeated or overtaken. What has come in this life of the node is among the
- * attempts, in the outbox, or has a tombstone. What was assigned to a session of an earlier life may have run then, so it
- * is lost (docs/internals/decisions/0029). Sessions are log indexes, which only grow: the first one of this life divides the two.
+ * An execution starts at most once, even if messages are duplicated or reordered. Every execution received since this
+ * boot is tracked here, is in the outbox, or has a tombstone. One assigned to a session of an earlier boot may already
+ * have run, so it is reported as lost (docs/internals/decisions/0029). Session IDs are log indexes and only grow, so
+ * the first session of this boot separates the two cases.
  */
 import type { ActorContext } from '../actors/actor.ts';
 import { BLACKOUT, NODE_STOPPED, type RefusalReason } from '../jobs/execution.ts';
@@ -40,7 +41,7 @@ export interface AttemptsOptions extends ExecutorActorOptions {
 interface Waiting {
   readonly item: ExecuteItem;
   readonly executor: Executor;
-  /** When its order came, monotonic. */
+  /** Monotonic time at which `execute` arrived. */
   readonly sinceMs: number;
 }
 
@@ -49,7 +50,7 @@ interface Running extends Pick<Waiting, 'executor'> {
   readonly startedAtMs: number;
 }
 
-/** A slot may be taken by what the leader knows no longer (of a deleted job, say): then another node gets the attempt. */
+/** Maximum wait for a slot. Slots may be taken by work the leader no longer tracks, such as that of a deleted job. */
 const SLOT_WAIT_MS = 2_000;
 const QUEUE_MAX = 10_000;
 
@@ -58,19 +59,18 @@ const NO_PART: OutputPart = { from: 0, bytes: new Uint8Array(0), writtenBytes: 0
 export class Attempts {
   readonly #options: AttemptsOptions;
   readonly #context: ActorContext<ExecutorMessage, ExecutorAnswer>;
-  /** First come, first served. */
+  /** In FIFO order. */
   readonly #waiting = new Map<string, Waiting>();
-  /** Each has a slot. */
   readonly #running = new Map<string, Running>();
-  /** Of those that run: their job must not run any more, so they are ended. */
+  /** Running attempts that are being terminated because their job is in a blackout. */
   readonly #blackedOut = new Set<string>();
   readonly #unstored: UnstoredResults;
-  /** Of this life; null: no leader has welcomed it yet. */
+  /** The first session of this boot; null until a leader has welcomed the node. */
   #firstSession: number | null = null;
   #early: (() => void)[] = [];
-  /** The node is about to stop, and has told what runs to end. */
+  /** True once the node is shutting down and has cancelled its running attempts. */
   #isEnding = false;
-  /** These go on without this node, which can no longer say how they end. */
+  /** Detached executions: they continue without this node, which can no longer report their outcome. */
   readonly #left = new Set<string>();
 
   constructor(options: AttemptsOptions) {
@@ -89,7 +89,6 @@ export class Attempts {
     }
   }
 
-  /** Something runs on without this node. */
   get hasLeftWork(): boolean {
     return this.#left.size > 0;
   }
@@ -102,7 +101,7 @@ export class Attempts {
     return this.#running.size;
   }
 
-  /** Something runs that is started anew elsewhere if this node falls silent. */
+  /** True if a running attempt would be retried elsewhere should this node become unreachable. */
   get isTriedAgain(): boolean {
     return [...this.#running.values()].some(({ item }) => item.isTriedAgain === true);
   }
@@ -111,7 +110,7 @@ export class Attempts {
     return [...this.#running.keys()];
   }
 
-  /** A leader has opened this session for the node: what waits for an older one is given back. */
+  /** Handles a new session from the leader. Waiting attempts of older sessions are refused. */
   welcomed(session: number): void {
     this.#firstSession ??= session;
     const early = this.#early;
@@ -120,7 +119,7 @@ export class Attempts {
     this.refuseWaiting('session', (item) => item.session !== session);
   }
 
-  /** It starts with the next `startDue` at the earliest. */
+  /** Queues an attempt. It starts no earlier than the next `startDue`. */
   execute(item: ExecuteItem): void {
     const { outbox, executors, name } = this.#options;
     const { execution, session } = item;
@@ -147,13 +146,13 @@ export class Attempts {
     this.#options.outbox.owe(cancelledFinish(execution, this.#context.clock.now()));
   }
 
-  /** A server asks for a part of an output. */
+  /** Answers a server's request for a range of output. */
   read({ server, question, ...wanted }: PartQuestion): void {
     const answer = (part: OutputPart | null): void => {
       this.#options.toServer(server, { type: 'part', question, isThere: part !== null, ...(part ?? NO_PART) });
     };
     const running = this.#running.get(wanted.execution)?.executor;
-    // What has ended is known to the executor that ran it.
+    // For a finished execution, try every executor: only the one that ran it knows it.
     const executors = running === undefined ? [...new Set(this.#options.executors.values())] : [running];
     const askNext = (): void => {
       const executor = executors.shift();
@@ -164,15 +163,15 @@ export class Attempts {
     askNext();
   }
 
-  /** The leader takes it for one that this node has. */
+  /** Handles an execution that the leader believes this node has. */
   reconcile(execution: string, session: number): void {
     if (this.#isTold(execution, session, () => this.reconcile(execution, session))) return;
-    // Its execute was lost, or belongs to a session that is over. One that is still on its way must not start it.
+    // Its `execute` was lost or belongs to a closed session. A delayed `execute` must not start it.
     this.#context.log.debug('reconcile: never started here', { execution, session });
     this.#options.outbox.owe(refusedFinish(execution, 'never-started', this.#context.clock.now()));
   }
 
-  /** Starts what waits while there are slots and the lease holds. */
+  /** Starts waiting attempts while slots are free and the lease is valid. */
   startDue(): void {
     const { membership, slots } = this.#options;
     const { mayStart } = membership;
@@ -183,7 +182,9 @@ export class Attempts {
     }
   }
 
-  /** To be called now and then: what waits behind others learns in time that it is too late, or had better go elsewhere. */
+  /**
+   * Refuses queued attempts that are past their start deadline or have waited too long for a slot. Call periodically.
+   */
   refuseOverdue(): void {
     const fromMs = this.#context.clock.monotonic() - SLOT_WAIT_MS;
     const isFull = this.#running.size >= this.#options.slots;
@@ -193,14 +194,13 @@ export class Attempts {
     }
   }
 
-  /** Of what waits, that for which `isMeant`. */
   refuseWaiting(reason: RefusalReason, isMeant: (item: ExecuteItem) => boolean): void {
     for (const [execution, { item }] of this.#waiting) if (isMeant(item)) this.#refuse(execution, reason);
   }
 
   /**
-   * What can outlive the node is no longer its business: neither has it ended, nor may the node say that it holds nothing. The next
-   * start takes it up, or by its mark calls it lost. Gives how many there are.
+   * Detaches the attempts that can outlive the node and returns their number. They have not finished, so the node must
+   * not report itself idle. The next boot resumes them, or reports them lost based on their start records.
    */
   leaveRunning(): number {
     const { executors } = this.#options;
@@ -217,7 +217,7 @@ export class Attempts {
     return left.length;
   }
 
-  /** TERM to all that runs, and KILL after its grace. Gives the longest grace in ms. */
+  /** Sends TERM to all running attempts, and KILL after their grace periods. Returns the longest grace period in ms. */
   endRunning(): number {
     this.#isEnding = true;
     let longestMs = 0;
@@ -235,7 +235,7 @@ export class Attempts {
     this.#running.delete(execution);
     const { item, startedAtMs, executor } = running;
     const ended = finishOfEnding(execution, ending, { startedAtMs, finishedAtMs: this.#context.clock.now() });
-    // Nobody asked for its end but the node. Leaders below feature level 9 take it for lost, others know better by the reason.
+    // The node itself cancelled the attempt. Leaders below feature level 9 record it as lost; others go by the reason.
     const isLost = ending.outcome === 'cancelled' && (this.#isEnding || ending.reason === SILENT_STOP.reason);
     const reason = this.#isEnding ? NODE_STOPPED : ending.reason;
     const isBlackout = this.#blackedOut.delete(execution) && ending.outcome === 'cancelled';
@@ -251,15 +251,16 @@ export class Attempts {
     this.startDue();
   }
 
-  /** To be called after each write to the disk, and now and then. */
+  /** Call after each disk write, and periodically. */
   tellStored(): void {
     this.#unstored.tell();
   }
 
   /**
-   * Whether it must not start, because it has started or may have. The leader is told how it ended as far as that is known, and
-   * nothing while it runs or waits, here or left to a host. Before the first welcome of this life nobody can tell what belongs to
-   * an earlier one: `again` is called then. What is one too many the leader says again.
+   * Returns true if the execution must not start because it has, or may have, started already. Reports its outcome to
+   * the leader if known; reports nothing while it is waiting, running or detached. Before the first welcome of this
+   * boot, sessions of earlier boots cannot be recognised, so `again` is deferred until then. If too many calls are
+   * deferred, the rest are dropped and the leader resends them.
    */
   #isTold(execution: string, session: number, again: () => void): boolean {
     const { outbox, isResumedWhole } = this.#options;
@@ -270,14 +271,14 @@ export class Attempts {
       return true;
     }
     if (session >= this.#firstSession) return false;
-    // The leader asks again.
+    // Until the worker's resumed runs are complete, stay silent: the leader will ask again.
     if (isResumedWhole !== undefined) return !isResumedWhole();
     this.#context.log.info('execution lost: it may have run before this node was restarted', { execution });
     outbox.owe(lostFinish({ execution, startedAtMs: null }, 'node-restarted', this.#context.clock.now()));
     return true;
   }
 
-  /** Why it does not even wait here. */
+  /** Returns the reason to refuse the attempt outright, or null to queue it. */
   #refusal(item: ExecuteItem): RefusalReason | null {
     const { membership, outbox, slots, queueMax = QUEUE_MAX } = this.#options;
     if (item.session !== membership.session) return 'session';
@@ -304,14 +305,14 @@ export class Attempts {
     executor.start(task, (ending) => this.#context.self.send({ type: 'ended', execution, ending }));
   }
 
-  /** It cannot be run here at all. `text`: for people, if it says more than the reason. */
+  /** Fails an attempt that cannot run on this node at all. `text` is a longer explanation for users. */
   #fail({ execution, job, run }: ExecuteItem, reason: string, text = reason): void {
     const finish = impossibleFinish(execution, { reason, text }, this.#context.clock.now());
     logEnd(this.#context.log, finish, job, run);
     this.#options.outbox.owe(finish);
   }
 
-  /** It has waited here, and never starts. */
+  /** Refuses a queued attempt. */
   #refuse(execution: string, reason: RefusalReason): void {
     this.#waiting.delete(execution);
     this.#options.outbox.owe(refusedFinish(execution, reason, this.#context.clock.now()));

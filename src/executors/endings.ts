@@ -2,31 +2,31 @@ import { Mask } from '../base/mask.ts';
 import type { Ending } from './executor.ts';
 import { Tail } from './tail.ts';
 
-/** Why an attempt was ended before its time. */
+/** Why an attempt was terminated early. */
 export interface Stop {
   readonly outcome: 'failed' | 'timed-out' | 'cancelled';
   readonly reason: string;
-  /** In place of how the job ends. */
+  /** Overrides the job's own exit code. */
   readonly exitCode?: number;
   readonly signal?: null;
 }
 
-/** As the kernel and Docker report it: 128 and the number of KILL, whatever the job makes of TERM. */
+/** Reports 137 (128 + SIGKILL) like the kernel and Docker, however the job handles TERM. */
 export const MEMORY_STOP: Stop = { outcome: 'failed', reason: 'memory limit', exitCode: 137, signal: null };
 
-/** The node stood still, and another one may do the work by now. */
+/** The node stalled, and another node may be running the work by now. */
 export const SILENT_STOP: Stop = { outcome: 'cancelled', reason: 'the node was silent for too long' };
 
 export function timeLimitStop(timeoutMs: number): Stop {
   return { outcome: 'timed-out', reason: `time limit of ${timeoutMs} ms` };
 }
 
-/** Its time was over before its work had begun, for this reason. */
+/** Adds to a timeout the reason why the work never started. */
 export function heldStop(stop: Stop, reason: string): Stop {
   return { ...stop, reason: `${stop.reason}: ${reason}` };
 }
 
-/** The ending of an attempt that wrote what `tail` has. `mask` hides secrets in all else. */
+/** Builds the ending of an attempt from the output in `tail`. `mask` redacts secrets in the reason and the result. */
 export function endingOf(
   tail: Tail,
   end: Pick<Ending, 'outcome' | 'reason'> & Partial<Ending>,
@@ -39,7 +39,7 @@ export function endingOf(
 
 const NO_MASK = new Mask([]);
 
-/** It could not be run as configured, or its run host failed; the text is for people. */
+/** The ending of an attempt that is misconfigured or whose run host failed. `text` becomes its output. */
 export function failedEnding(reason: string, text = ''): Ending {
   const tail = new Tail(Number.POSITIVE_INFINITY);
   tail.write(Buffer.from(text, 'utf8'));

@@ -1,12 +1,12 @@
 /**
- * One on every node: starts what it is told to, and owes each result to the cluster until a committed entry acknowledges
- * it.
+ * The executor actor runs on every node. It starts the attempts that the leader assigns, and resends each result until
+ * a committed entry acknowledges it.
  *
  *   beacon, welcome ─► membership ─session, lease─► attempts ─how they ended─► outbox ─► leader, servers
  *   execute, cancel ───────────────────────────────────┘                            └ acknowledge ◄─┘
  *
- * Nothing starts unless the leader has answered what this node said within the lease: then the leader has heard it as well,
- * and has not given its session up.
+ * Attempts start only if the leader has answered a message that this node sent within the lease period. That proves
+ * that the leader has heard from the node and has not closed its session.
  */
 
 import type { Actor, ActorContext, Reply } from '../actors/actor.ts';
@@ -32,7 +32,7 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorAnswer> {
   readonly #outbox: Outbox;
   readonly #attempts: Attempts;
   readonly #writes: WriteBehind;
-  /** Since the last tick. */
+  /** Whether the leader has answered since the last tick. */
   #isAnswered = false;
   #drainReplies: Reply<ExecutorAnswer>[] = [];
 
@@ -104,8 +104,6 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorAnswer> {
     }
   }
 
-  // Leader, lease and session.
-
   #onBeacon(leader: string, term: number): void {
     if (this.#membership.hear(leader, term) === 'new-leader') this.#outbox.sendAllAgain();
   }
@@ -125,16 +123,14 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorAnswer> {
   }
 
   #onWritten(error: Error | null): void {
-    // Supervision stops the process: a node that cannot keep results must not go on.
+    // The supervisor stops the process: a node that cannot persist results must not continue.
     if (error !== null) throw error;
     this.#writes.written();
     this.#attempts.tellStored();
     this.#answerDrain();
   }
 
-  // Now and then.
-
-  /** With the leader's beacon, which wakes this thread about then. */
+  /** The timer slack lets the tick share a wake-up with the leader's beacon. */
   #tickLater(): void {
     this.#context.after(HEARTBEAT_MS, { type: 'tick' }, HEARTBEAT_MS / 10);
   }
@@ -146,7 +142,7 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorAnswer> {
     this.#membership.lookAtRoom();
     if (!this.#membership.hasRoom) this.#attempts.refuseWaiting('storage-low', () => true);
     this.#membership.beat(this.#load);
-    // Each answer is passed on when it comes.
+    // If the leader answered, `#onWelcome` has already passed on the lease.
     if (!this.#isAnswered) this.#sayKept();
     this.#isAnswered = false;
     this.#attempts.refuseOverdue();
@@ -164,13 +160,13 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorAnswer> {
 
   #answerDrain(): void {
     if (!this.#membership.isDraining || this.#attempts.size > 0) return;
-    // All results are to be durable; `written` comes back here.
+    // All results must be durable first; `written` calls this method again.
     if (!this.#writes.isIdle) return this.#writes.flush();
     for (const reply of this.#drainReplies) reply({ type: 'drained' });
     this.#drainReplies = [];
   }
 
-  /** Nothing is held, and nothing is owed. */
+  /** True if there are no attempts and nothing is left to deliver. */
   get #isQuiet(): boolean {
     return this.#attempts.size === 0 && !this.#attempts.hasLeftWork && this.#outbox.owed === 0;
   }

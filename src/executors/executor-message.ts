@@ -1,4 +1,4 @@
-/** What the executor actor is given, hears and answers. */
+/** Options, messages and replies of the executor actor. */
 
 import type { Shortage } from '../store/shortage.ts';
 import type { Storage } from '../store/storage.ts';
@@ -21,19 +21,18 @@ export type ExecutorMessage =
   | OutputStored
   | PartQuestion
   | ForWorker
-  /** Starts nothing new; answered with `drained` once nothing runs and all results are durable. */
+  /** Stops starting attempts. Replies `drained` once nothing is running and all results are durable. */
   | { readonly type: 'drain' }
-  /** The node is to be started again soon: what can goes on without it. Answered with `left-running`. */
+  /** Detaches the work that can outlive the node, ahead of a restart. Replies `left-running`. */
   | { readonly type: 'leave-running' }
-  /** The time for that is over: what runs is told to end. Answered with `ending`. */
+  /** The drain has timed out: cancels running attempts. Replies `ending`. */
   | { readonly type: 'end-running' }
   /**
-   * After `drained`: gives up the session, so that nobody has to wait until this node is silent for too long. Answered
-   * with `left`, after 1.5 s in any case.
+   * After `drained`: closes the session so that the leader need not wait for it to expire. Replies `left` within 1.5 s.
    */
   | { readonly type: 'leave' }
   | { readonly type: 'inspect' }
-  // To itself.
+  // Internal messages.
   | { readonly type: 'tick' }
   | { readonly type: 'leave-again' }
   | { readonly type: 'send' }
@@ -43,11 +42,11 @@ export type ExecutorMessage =
 
 export type ExecutorAnswer =
   | { readonly type: 'drained' }
-  /** How many go on without the node, and how many still run on it. */
+  /** `count` attempts were detached; `running` remain on the node. */
   | { readonly type: 'left-running'; readonly count: number; readonly running: number }
-  /** The longest grace of what runs. */
+  /** The longest grace period among the running attempts. */
   | { readonly type: 'ending'; readonly graceMs: number }
-  /** Whether a leader has said that the session is over; if not, it will be given up later. */
+  /** `isConfirmed`: a leader has confirmed that the session is closed. Otherwise it expires later. */
   | { readonly type: 'left'; readonly isConfirmed: boolean }
   | {
       readonly type: 'state';
@@ -57,46 +56,45 @@ export type ExecutorAnswer =
       readonly waiting: number;
       readonly running: readonly string[];
       readonly outbox: number;
-      /** Of the outbox: finishes that are not committed, and full tails that no server holds. */
+      /** Outbox entries whose finish is uncommitted, or whose full tail no server has stored. */
       readonly owed: number;
     };
 
-/** What an executor actor is given: who it is, its ports, its bounds. */
 export interface ExecutorActorOptions
   extends Required<Omit<NodeFacts, 'machine' | 'outlivedMs' | 'via'>>,
     Pick<NodeFacts, 'machine' | 'outlivedMs' | 'via'>,
     TaskOptions {
   readonly executors: ReadonlyMap<string, Executor>;
-  /** Names of those that can work now: others lack a program or a package on this machine. Default: all. */
+  /** Names of the executors whose required programs and packages are installed. Default: all. */
   readonly executorsHere?: () => readonly string[];
-  /** The node's own store, and what `openNodeStore` read from it. */
+  /** The node's local store, and the state that `openNodeStore` read from it. */
   readonly storage: Storage;
   readonly stored: NodeStoreState;
-  /** What has outlived the last start of this node. Default: nothing. */
+  /** Runs that survived the node's restart. Default: none. */
   readonly resumed?: readonly Resumed[];
   /**
-   * Of a worker, which outlives its servers: whether it is sure by now that `resumed` has all that it began in earlier sessions.
-   * Absent: any attempt of an earlier life may have run.
+   * For workers, which outlive their servers: whether `resumed` is now known to contain every attempt started in
+   * earlier sessions. If absent, any attempt of an earlier boot may have run.
    */
   readonly isResumedWhole?: () => boolean;
-  /** Fire and forget, as everything between nodes. */
+  /** Fire and forget, like all messages between nodes. */
   readonly toLeader: (leader: string, message: FromNode) => void;
   readonly toServer: (server: string, message: OutputChunk | PartAnswer) => void;
-  /** nodeIds of the cluster's servers as far as this node knows; at least one. */
+  /** IDs of the servers known to this node; never empty. */
   readonly servers: () => readonly string[];
-  /** On a server: what concerns the workers that it speaks for. */
+  /** On a server: forwards messages to the workers that it proxies. */
   readonly toWorkers?: (message: Extract<ExecutorMessage, { readonly type: 'beacon' | 'for-worker' }>) => void;
-  /** Looks how much room the disk has left; null: enough. Default: there always is. */
+  /** Checks free disk space and returns null if there is enough. Default: always enough. */
   readonly lookAtRoom?: () => Shortage | null;
   /** Default 5,000. */
   readonly leaseMs?: number;
-  /** Attempts that may wait for a slot or their time. Default 10,000. */
+  /** Maximum number of queued attempts. Default 10,000. */
   readonly queueMax?: number;
-  /** Results that the outbox holds before nothing more may start. Default 50,000. */
+  /** Outbox size at which new attempts are refused. Default 50,000. */
   readonly outboxEntriesMax?: number;
 }
 
-/** What a node takes up again at its start: a run that it had begun before, and that has outlived it. */
+/** A run that survived the node's restart, with its executor. */
 export interface Resumed extends ResumedRun {
   readonly executor: Executor;
 }

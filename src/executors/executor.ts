@@ -1,11 +1,12 @@
 /**
- * Doing the work. An executor starts one attempt and says how it ended; the executor actor decides whether an attempt
- * may start (session, fence, slot, `startBy`), keeps results in the node's outbox, and tells the leader.
+ * The executor interface. An executor starts an attempt and reports how it ended. The executor actor decides whether an
+ * attempt may start (session, fence, slot, `startBy`), keeps results in the node's outbox, and reports them to the
+ * leader.
  *
  *   execute ──► executor actor ──► executor (shell, http, function) ──► run host, own process
  *      finish ◄── outbox ◄──────── ended ◄────────────┘
  *
- * What it leaves to others: which node, when, and what follows (dispatcher and state machine).
+ * The dispatcher and the state machine decide where and when an attempt runs, and what follows it.
  */
 import type { ExecutionOutcome, SaidRetry } from '../jobs/execution.ts';
 import type { Json } from '../jobs/job.ts';
@@ -13,102 +14,101 @@ import type { RunState } from '../jobs/run.ts';
 import type { WorkProgress } from '../jobs/work-progress.ts';
 import type { StreamChange } from './streams.ts';
 
-/** A run whose end has started this one, or that this one has waited for. */
+/** A run that triggered this one, or that this one waited for. */
 export interface ParentRun {
   readonly job: string;
   readonly run: string;
   readonly state: RunState;
-  /** What it has come to, as JSON text; null: nothing, or too much to be sent along. */
+  /** The result as JSON text; null if there is none or it is too large to send. */
   readonly result: string | null;
 }
 
-/** One attempt to start. Plain data: it crosses threads and processes. */
+/** One attempt to start. Plain data, because it crosses threads and processes. */
 export interface Task {
   readonly execution: string;
   readonly run: string;
   readonly job: string;
   readonly attempt: number;
   readonly fence: number;
-  /** Nominal time, or null for a run by hand or by a parent. */
+  /** Scheduled time; null for a manual run or one triggered by a parent. */
   readonly scheduledAtMs: number | null;
   readonly executor: string;
   readonly config: Readonly<Record<string, Json>>;
-  /** Secrets in `config`: they must not stand in what the attempt writes. Absent: there are none. */
+  /** Secret values in `config`, to be redacted from the attempt's output. */
   readonly masked?: readonly string[];
-  /** Whatever ends the attempt before its time: so long after TERM comes KILL. */
+  /** Time between TERM and KILL whenever the attempt is terminated early. */
   readonly graceMs: number;
-  /** Lost with its node, it starts anew elsewhere. */
+  /** The attempt is retried elsewhere if its node is lost. */
   readonly isTriedAgain?: true;
-  /** The end of the output goes to the servers, this many bytes of it. Dkron's 256,000 by default. */
+  /** Size of the output tail that is sent to the servers. Default 256,000, as in Dkron. */
   readonly outputBytesMax: number;
-  /** So many are kept in all, where the job says something else than the default. */
+  /** Total output to keep, if the job overrides the default. */
   readonly keepOutputBytes?: number;
-  /** Its two streams are told apart. */
+  /** Record which output came from stdout and which from stderr. */
   readonly isSplit?: boolean;
-  /** Processes that its first one has left running end with the attempt. Default: they live on. */
+  /** Terminate background processes when the attempt ends. By default they keep running. */
   readonly endsBackground?: boolean;
   /** The attempt continues after its first process has exited, until no process holds its output open. */
   readonly waitsForOutput?: boolean;
-  /** Set if an earlier start of this node began the attempt, whose work lives elsewhere. Absent: the attempt begins now. */
+  /** Set when resuming remote work that an earlier boot of this node started. */
   readonly begunAtMs?: number;
-  /** The work goes on when its client ends: only a stop ends the work. Set by the executor. */
+  /** The work is remote: it continues if its client exits, and only cancellation ends it. Set by the executor. */
   readonly livesElsewhere?: true;
-  /** Another attempt follows if its node stops now. Earlier builds do not say it. */
+  /** Another attempt follows if the node stops now. Older builds omit this. */
   readonly isRetried?: true;
-  /** The one that ended last comes last. Absent: there are none. */
+  /** In the order in which they finished. */
   readonly parents?: readonly ParentRun[];
-  /** Where its own spans belong, as W3C Trace Context writes it; absent: nobody traces runs. */
+  /** W3C Trace Context parent for the attempt's own spans. Absent if tracing is off. */
   readonly traceparent?: string;
 }
 
-/** How an attempt ended. */
 export interface Ending {
   readonly outcome: Exclude<ExecutionOutcome, 'refused'>;
-  /** '' or why, in few words: `exit status 3`, `memory limit`, `run host died`. */
+  /** A short explanation such as `exit status 3`, `memory limit` or `run host died`; may be empty. */
   readonly reason: string;
   readonly exitCode: number | null;
-  /** `SIGKILL` …, or null. */
+  /** A signal name such as `SIGKILL`. */
   readonly signal: string | null;
-  /** What the work has come to, as JSON text of at most 64 KiB; null: nothing, or it failed. */
+  /** JSON text of at most 64 KiB; null if there is no result or the attempt failed. */
   readonly result: string | null;
   readonly retryInMs?: SaidRetry;
-  /** The end of stdout and stderr as they came. */
+  /** The tail of stdout and stderr, interleaved. */
   readonly output: Uint8Array;
-  /** All bytes that were written, kept or not. */
+  /** Total bytes written, including discarded ones. */
   readonly outputBytes: number;
 }
 
-/** A question for what was written of an output that still grows, or that lies on its node. */
+/** A request for a range of output that is still growing or is stored on its node. */
 export interface PartWanted {
   readonly execution: string;
-  /** Place in the whole output, bytes. */
+  /** Byte offset in the whole output. */
   readonly from: number;
   readonly bytesMax: number;
-  /** The answer may wait so long for something to be written. */
+  /** How long to wait for new output before responding. */
   readonly waitMs: number;
 }
 
 export interface OutputPart {
-  /** Later than what was asked for where that is no longer kept. */
+  /** Later than the requested offset if that part has been discarded. */
   readonly from: number;
   readonly bytes: Uint8Array;
-  /** All bytes that were written so far. */
+  /** Total bytes written so far. */
   readonly writtenBytes: number;
-  /** Which stream wrote what, from `from` on. Absent: `both`. */
+  /** Which stream wrote which range, starting at `from`. Absent means `both`. */
   readonly streams?: readonly StreamChange[];
-  /** The first process of the run has ended, and this one still holds the output open. Earlier builds do not say so. */
+  /** The process that keeps the output open after the run's first process has exited. Older builds omit this. */
   readonly waitsFor?: Holder;
-  /** Absent: the work has said nothing of it. */
+  /** Absent if the job has reported none. */
   readonly progress?: WorkProgress;
 }
 
 export interface Holder {
-  /** Of its program; '' if it cannot be found, since it has left the run. */
+  /** Program name; empty if the process has left the run and cannot be found. */
   readonly name: string;
   readonly pid: number | null;
 }
 
-/** A run that an earlier start of this node has begun, and that has outlived it. */
+/** A run that an earlier boot of this node started and that survived the restart. */
 export interface ResumedRun {
   readonly execution: string;
   readonly run: string;
@@ -118,27 +118,29 @@ export interface ResumedRun {
   readonly ending: Promise<Ending>;
 }
 
-/** Twins: `shell-executor.ts`, `http-executor.ts`, `function-executor.ts`; the simulator passes its own. */
+/** Implemented by `shell-executor.ts`, `http-executor.ts`, `function-executor.ts` and the simulator, among others. */
 export interface Executor {
-  /** Its work lives elsewhere: the next start of the node goes on with an attempt, by its task with `begunAtMs`. Default: no. */
+  /** True if the work is remote: after a restart, the node resumes an attempt by passing its task with `begunAtMs`. */
   readonly livesElsewhere?: boolean;
-  /** Starts at once and calls `ended` exactly once, never from within `start`. Never throws for bad config. */
+  /** Starts immediately and calls `ended` exactly once, never synchronously. Never throws for invalid config. */
   start(task: Task, ended: (ending: Ending) => void): void;
-  /** TERM to the whole group (abort for a function), KILL after `graceMs`. Unknown executions are ignored. */
+  /** Sends TERM to the process group (or aborts a function), then KILL after `graceMs`. Ignores unknown executions. */
   cancel(execution: string, graceMs: number): void;
-  /** Answers exactly once; null: it does not run here, and has left nothing from this place on. */
+  /**
+   * Calls `answer` exactly once, with null if the execution is not running here and no output is kept from that offset.
+   */
   read?(wanted: PartWanted, answer: (part: OutputPart | null) => void): void;
-  /** Finds what has outlived the node's last start, once, before anything else. Absent: nothing ever does. */
+  /** Finds the runs that survived the node's restart. Called once, before any other method. */
   resume?(): Promise<readonly ResumedRun[]>;
-  /** How these have ended is on this node's disk, or committed: nobody will ask for it again. Absent: nothing is kept for that. */
+  /** Signals that these outcomes are on disk or committed, so the executor can discard its copies. */
   stored?(executions: readonly string[]): void;
   /**
-   * Said about each second: before this time, monotonic, no leader starts anew elsewhere what runs here. An executor whose node falls silent
-   * ends it by then. Absent: it ends with its node.
+   * Called about once a second with the monotonic time before which no leader retries this node's work elsewhere. If
+   * the node goes silent, the executor terminates that work by then. Not needed if the work dies with the node.
    */
   keptUntil?(untilMs: number): void;
-  /** Lets what can outlive the node go on without it, and gives the executions: nothing more is heard of them. */
+  /** Detaches the work that can outlive the node and returns its executions. Their endings are not reported. */
   leave?(): readonly string[];
-  /** Ends what runs and releases processes and threads. */
+  /** Terminates running work and releases processes and threads. */
   close(): Promise<void>;
 }

@@ -1,9 +1,9 @@
 /**
- * What this node says of itself to the leader, and what it may do by the answers: hello and heartbeat, which keep the
- * session and its lease; that it drains; that it leaves; that its disk is nearly full.
+ * The node's side of its session with the leader. Hellos and heartbeats maintain the session and its lease, and report
+ * that the node is draining or low on disk space; `leave` closes the session.
  *
- *   hello ──► welcome ──► heartbeat ──► welcome …          drain: heartbeats say so, and nothing starts any more
- *                                                          leave ──► left: the session is over before the process is
+ *  hello ──► welcome ──► heartbeat ──► welcome …      drain: reported in heartbeats; nothing new starts
+ *                                                     leave ──► left: the session closes before the process exits
  */
 import type { ActorContext, Reply } from '../actors/actor.ts';
 import { SleepWatch } from '../base/sleep-watch.ts';
@@ -13,22 +13,22 @@ import type { NodeState, ToNode } from './protocol.ts';
 import { SessionLease } from './session-lease.ts';
 
 const LEAVE_AGAIN_MS = 200;
-/** Then the process stops all the same, and the leader gives the session up once it was silent for too long. */
+/** After this the process exits anyway, and the leader lets the session expire. */
 const LEAVING_MS_MAX = 1_500;
 
-/** What a heartbeat tells of the node's work. */
+/** The workload reported in heartbeats. */
 export interface Load {
-  /** Executions that run, or wait there. */
+  /** Number of running and waiting executions. */
   readonly held: number;
   readonly outbox: number;
-  /** Something runs that is started anew elsewhere if this node falls silent. */
+  /** True if a running attempt would be retried elsewhere should this node become unreachable. */
   readonly isTriedAgain: boolean;
 }
 
 export class Membership {
   readonly #options: ExecutorActorOptions;
   readonly #context: ActorContext<ExecutorMessage, ExecutorAnswer>;
-  /** Nothing is held, and nothing is owed. */
+  /** True if there are no attempts and nothing is left to deliver. */
   readonly #isQuiet: () => boolean;
   readonly #lease: SessionLease;
   readonly #sleep = new SleepWatch();
@@ -36,7 +36,7 @@ export class Membership {
   #shortage: Shortage | null = null;
   #hasLeft = false;
   #hasAskedForSession = false;
-  /** Until when it is tried, monotonic; null: not leaving, or no longer. */
+  /** Monotonic deadline for resending `leave`; null when not leaving. */
   #leavingUntilMs: number | null = null;
   #leaveReplies: Reply<ExecutorAnswer>[] = [];
 
@@ -64,7 +64,7 @@ export class Membership {
     return this.#isDraining;
   }
 
-  /** Whether what comes of new work can be stored. */
+  /** Whether there is enough disk space for the results of new work. */
   get hasRoom(): boolean {
     return this.#shortage?.isScarce !== true;
   }
@@ -73,13 +73,13 @@ export class Membership {
     return !this.#isDraining && this.#lease.mayStart(this.#awakeMs());
   }
 
-  /** No leader gives this node up before; monotonic. */
+  /** Monotonic time before which no leader expires this node's session. */
   get keptUntilMs(): number {
     this.#awakeMs();
     return this.#lease.keptUntilMs;
   }
 
-  /** What time it is for the cluster, in ms. */
+  /** Current cluster time. */
   get clusterMs(): number {
     const { clock } = this.#context;
     return this.#lease.clusterMs(clock.monotonic()) ?? clock.now();
@@ -100,7 +100,7 @@ export class Membership {
     return news;
   }
 
-  /** To be called now and then. */
+  /** Call periodically. */
   lookAtRoom(): void {
     this.#shortage = this.#options.lookAtRoom?.() ?? null;
   }
@@ -109,13 +109,13 @@ export class Membership {
     const { leader, session } = this.#lease;
     if (this.#hasLeft || leader === null || session === null) return;
     const { node, boot } = this.#options;
-    // The fresher the last answer, the longer what runs may outlive this node.
+    // Attempts that may be retried elsewhere need the freshest lease: it determines how long they can outlive the node.
     const isContent = this.#lease.isYoung(this.#awakeMs()) && !isTriedAgain;
     const load = { session, held, outbox, ...(isContent ? { isContent } : this.#ability()) };
     this.#options.toLeader(leader, { type: 'heartbeat', node, boot, ...load, ...this.#state() });
   }
 
-  /** For good; the leader hears it at once, so that nothing is assigned here only to be refused. */
+  /** Irreversible. Notifies the leader immediately so that it stops assigning work here. */
   drain(load: Load): void {
     if (this.#isDraining) return;
     this.#isDraining = true;
@@ -124,7 +124,7 @@ export class Membership {
 
   leave(reply: Reply<ExecutorAnswer>): void {
     this.#leaveReplies.push(reply);
-    // Nobody opens a session that was not asked for.
+    // If no session was requested, there is none to close.
     if (this.#hasLeft || !this.#hasAskedForSession) return this.#endLeaving(this.#hasLeft);
     this.#leavingUntilMs ??= this.#context.clock.monotonic() + LEAVING_MS_MAX;
     this.leaveAgain();
@@ -146,7 +146,7 @@ export class Membership {
     this.#endLeaving(true);
   }
 
-  /** Monotonic; notes whether the machine has slept. */
+  /** Returns the monotonic time, after invalidating the lease if the machine has been suspended. */
   #awakeMs(): number {
     const { clock } = this.#context;
     this.#lease.heedSleep(this.#sleep.awakeSinceMs(clock));
@@ -177,7 +177,7 @@ export class Membership {
     return { isDraining: this.#isDraining, ...shortage, sentAtMs: clock.monotonic(), wallMs: clock.now() };
   }
 
-  /** Only while it is true: what may have come since the drain was over is refused, and owed, first. */
+  /** Sends `leave` only while idle: attempts that arrived after the drain must first be refused and acknowledged. */
   #sayLeave(): void {
     const { leader, session } = this.#lease;
     if (this.#leavingUntilMs === null || leader === null || session === null) return;

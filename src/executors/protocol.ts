@@ -1,6 +1,6 @@
 /**
- * What a leader and a node say to each other. Every message may be lost, doubled, late or out of order: each side
- * repeats what it needs until it is answered, and everything here can be received twice without harm.
+ * The protocol between the leader and a node. Any message may be lost, duplicated, delayed or reordered, so each side
+ * resends until it gets a response, and every message is idempotent.
  */
 import { crc32Of } from '../base/hash.ts';
 import type { Finish } from '../jobs/execution.ts';
@@ -13,33 +13,35 @@ export type { Finish };
 /** An attempt that a committed entry has assigned to this node. */
 export interface ExecuteItem
   extends Omit<Task, 'outputBytesMax' | 'graceMs' | 'masked' | 'begunAtMs' | 'livesElsewhere'> {
-  /** Earlier builds do not say it: then it is the default. */
+  /** Older builds omit this, in which case the default applies. */
   readonly graceMs?: number;
-  /** Those that `config` names, by their names, each as `SecretBox` has sealed it. Absent: `config` names none, whatever its texts are. */
+  /** The secrets that `config` refers to, by name, sealed by `SecretBox`. If absent, `config` is taken literally. */
   readonly secrets?: Readonly<Record<string, string>>;
-  /** Session of the node that it was assigned to: any other refuses it. */
+  /** The node session it was assigned to. Any other session refuses it. */
   readonly session: number;
-  /** Always 0: earlier builds wait for this time. */
+  /** Always 0. Older builds wait until this time. */
   readonly notBeforeMs: number;
-  /** Time of the cluster in ms after which it must not start any more. */
+  /** Cluster time after which the attempt must not start. */
   readonly startByMs: number;
 }
 
 /** Leader to node. */
 export type ToNode =
-  /** This is the leader: talk to it. Sent every second to all. It lets nobody start anything, only a welcome does. */
+  /** Broadcast every second to announce the leader. Unlike `welcome`, it does not allow a node to start work. */
   | { readonly type: 'beacon'; readonly leader: string; readonly term: number }
-  /** Answer to each `hello`, and to a heartbeat that wants one: your session is this, and it is open. */
+  /** Confirms that the session is open. Answers every `hello`, and heartbeats without `isContent`. */
   | {
       readonly type: 'welcome';
       readonly leader: string;
       readonly boot: number;
       readonly session: number;
-      /** `sentAtMs` of what it answers: the node may start work until L after that. */
+      /** `sentAtMs` of the message being answered. The node's lease runs from this time. */
       readonly echoMs: number;
-      /** What time it is for the cluster. Earlier builds do not say it. */
+      /** Cluster time. Older builds omit this. */
       readonly nowMs?: number;
-      /** So long after `echoMs` no leader gives the node up, this one or another. Earlier builds do not say it: the lease is shorter. */
+      /**
+       * No leader expires the session until this long after `echoMs`. Older builds omit it; the shorter lease applies.
+       */
       readonly keptMs?: number;
     }
   | { readonly type: 'execute'; readonly leader: string; readonly items: readonly ExecuteItem[] }
@@ -47,24 +49,24 @@ export type ToNode =
       readonly type: 'cancel';
       readonly executions: readonly string[];
       readonly graceMs: number;
-      /** Nobody has stopped their runs, but their job must not run now. Earlier builds do not say it. */
+      /** The cancellation is caused by a blackout, not by a user. Older builds omit this. */
       readonly isBlackout?: true;
     }
   /**
-   * The leader holds these open and assigned to you. For each say `finish` if it has ended, never started or cannot
-   * be known any more; what runs, or waits for its start, is left out of the answer. So is everything that a node which
-   * was started again cannot judge yet, since it has no session.
+   * Lists executions that the leader considers active on this node. The node sends `finish` for those that ended, never
+   * started or are lost. It omits running and waiting ones, and those it cannot judge yet because it has restarted and
+   * has no session.
    */
   | {
       readonly type: 'reconcile';
       readonly executions: readonly { readonly execution: string; readonly session: number }[];
     }
-  /** Answer to `leave`: a committed entry has closed this session, or it was over already. */
+  /** Response to `leave`: a committed entry has closed the session, or it was already closed. */
   | { readonly type: 'left'; readonly boot: number; readonly session: number }
-  /** These finishes are committed (or nobody knows their execution any more): let them go. */
+  /** These finishes are committed, or their executions no longer exist. The node can discard them. */
   | { readonly type: 'acknowledge'; readonly executions: readonly string[] };
 
-/** Who a node is, for as long as it lives. */
+/** Node attributes that are fixed for one boot. */
 export interface NodeFacts {
   readonly node: string;
   readonly boot: number;
@@ -73,28 +75,28 @@ export interface NodeFacts {
   readonly tags: Readonly<Record<string, string>>;
   readonly slots: number;
   readonly version: string;
-  /** The highest feature level that its build knows; absent: 1. */
+  /** The highest feature level that the build supports. Absent means 1. */
   readonly knownLevel?: number;
   readonly address: string;
-  /** nodeId of the server that speaks for it, and is spoken to in its place. Absent: it speaks for itself. */
+  /** ID of the server that proxies this node's messages in both directions. Absent if it connects directly. */
   readonly via?: string;
-  /** Absent: nobody knows, or its build does not say it. */
+  /** Absent if unknown, and in older builds. */
   readonly machine?: MachineStart;
-  /** How long its shell jobs go on without it. Absent: they end with it. */
+  /** How long the node's shell jobs can outlive it. Absent if they die with it. */
   readonly outlivedMs?: number;
 }
 
-/** How it is now. */
+/** Node attributes that change over time. */
 export interface NodeState {
-  /** It starts nothing any more, and will not in this boot. */
+  /** The node starts no more attempts during this boot. */
   readonly isDraining: boolean;
-  /** How little room its disk has left; absent: enough. */
+  /** Set when disk space is low. */
   readonly shortage?: Shortage;
-  /** By the node's own monotonic clock: it means nothing to anybody else, who sends it back as it is. */
+  /** The node's monotonic clock. Opaque to the leader, which echoes it back. */
   readonly sentAtMs: number;
-  /** Its wall clock then, for the leader to compare with its own. */
+  /** The node's wall clock at the same moment, for detecting clock skew. */
   readonly wallMs: number;
-  /** Which executors it has. Absent: as it said before; earlier builds never say it. */
+  /** The available executors. Absent means unchanged. Older builds omit this. */
   readonly executors?: readonly string[];
 }
 
@@ -106,27 +108,27 @@ export type FromNode =
       readonly node: string;
       readonly boot: number;
       readonly session: number;
-      /** Executions that run, or wait there. Earlier builds do not say it. */
+      /** Number of running and waiting executions. Older builds omit this. */
       readonly held?: number;
       readonly outbox: number;
-      /** Its lease is young: a welcome would tell it nothing. Earlier builds do not say it, and earlier leaders answer all. */
+      /** The lease is fresh, so no welcome is needed. Older builds omit this, and older leaders always answer. */
       readonly isContent?: true;
     })
   /**
-   * I am about to stop. It is said only when nothing is held or owed any more, and nothing can start after it: what is
-   * still open in this session has never started. Repeated until `left`, for a while.
+   * The node is about to stop. Sent only when it has no attempts, has nothing left to deliver and will start nothing
+   * more, so anything still active in this session never started. Resent for a while, until `left` arrives.
    */
   | { readonly type: 'leave'; readonly node: string; readonly boot: number; readonly session: number }
-  /** Repeated until acknowledged. */
+  /** Resent until acknowledged. */
   | { readonly type: 'finish'; readonly node: string; readonly boot: number; readonly finishes: readonly Finish[] };
 
-/** Node to servers, over `exec`: the full tail of an output, for the output store. It fits into one frame. */
+/** Node to servers, over `exec`: the full output tail, for the output store. It fits in one frame. */
 export interface OutputChunk {
   readonly type: 'output';
   readonly execution: string;
-  /** Of whom it is, if another one sends it. */
+  /** The originating node, if another node forwards the message. */
   readonly node?: string;
-  /** Always 0, for earlier builds, which could put together several chunks. */
+  /** Always 0. Older builds could assemble several chunks. */
   readonly offset: number;
   readonly totalBytes: number;
   readonly crc: number;
@@ -137,35 +139,35 @@ export function outputMessage(execution: string, bytes: Uint8Array): OutputChunk
   return { type: 'output', execution, offset: 0, totalBytes: bytes.length, crc: crc32Of(bytes), bytes };
 }
 
-/** Nothing of it is missing or damaged. */
+/** Verifies the length and checksum. */
 export function isWhole({ totalBytes, crc, bytes }: Omit<OutputChunk, 'type'>): boolean {
   return bytes.length === totalBytes && crc32Of(bytes) === crc;
 }
 
-/** Server to node: the whole tail of this execution is durable here. */
+/** Server to node: the execution's full tail is durable on this server. */
 export interface OutputStored {
   readonly type: 'output-stored';
   readonly execution: string;
   readonly server: string;
 }
 
-/** Server to node, for somebody who reads an output while it grows. */
+/** Server to node, on behalf of a client that is following live output. */
 export interface PartQuestion extends PartWanted {
   readonly type: 'part-wanted';
   readonly server: string;
-  /** Given back with the answer. */
+  /** Request ID, echoed in the response. */
   readonly question: number;
 }
 
-/** To the server that speaks for a worker. */
+/** Envelope sent to the server that proxies a worker. */
 export interface ForWorker {
   readonly type: 'for-worker';
-  /** nodeId of the agent as which the cluster knows it. */
+  /** The node ID under which the cluster knows the worker. */
   readonly worker: string;
   readonly message: ToNode | OutputStored | PartQuestion;
 }
 
-/** What is sent to a node, in the way that it is reached. */
+/** Addresses a message to a node, wrapping it for the proxy server `via` if there is one. */
 export function addressed<Message extends ForWorker['message']>(
   node: string,
   via: string | undefined,
@@ -179,14 +181,14 @@ export function addressed<Message extends ForWorker['message']>(
 export interface PartAnswer extends OutputPart {
   readonly type: 'part';
   readonly question: number;
-  /** False: it does not run there, and has left nothing from this place on. */
+  /** False if the execution is not running on the node and no output is kept from the requested offset. */
   readonly isThere: boolean;
 }
 
 /** Between the output actors of two servers. */
 export type BetweenOutputs =
-  /** Whoever has this tail sends it; whoever has not says so, once it has not arrived within `waitMs`. */
+  /** The receiver sends the tail, or `output-missing` if it has not received it within `waitMs`. */
   | { readonly type: 'output-wanted'; readonly execution: string; readonly waitMs: number }
   | { readonly type: 'output-missing'; readonly execution: string }
-  /** To be read, not to be kept. */
+  /** A copy for reading only; the receiver does not store it. */
   | (Omit<OutputChunk, 'type'> & { readonly type: 'output-copy' });

@@ -1,6 +1,6 @@
 /**
- * What a job tells of its work, in the file that `CARILLON_REPORT` names: a word, `=`, and a value that may go on over further lines.
- * Of each word the last value counts. A rule.
+ * Parses the report that a job writes to the file in `CARILLON_REPORT`. Each entry is `key=value`, and a value may span
+ * several lines. The last value of each key wins.
  *
  *   progress=40 orders
  *   result={"rows": 8}
@@ -17,7 +17,7 @@ import { keepResult, keepWrittenResult } from './result-limits.ts';
 
 const WORDS = ['progress', 'result', 'error', 'retry'] as const;
 type Word = (typeof WORDS)[number];
-/** `ignored`: the first line that belongs to no word. */
+/** `ignored` is the first line that belongs to no key. */
 export type Report = Readonly<Partial<Record<Word | 'ignored', string>>>;
 
 const WORD = /^(progress|result|error|retry)=/;
@@ -34,7 +34,7 @@ export function readReport(text: string): Report {
   return { ...said, ...(ignored === undefined ? {} : { ignored }) };
 }
 
-/** The value of a result or an error may go on over further lines, unless one of them looks like a word with a typo. */
+/** Finds the first stray line. Results and errors may span lines, unless a line looks like a misspelled key. */
 function ignoredLine(text: string): string | undefined {
   let word: string | undefined;
   return text.split('\n').find((line) => {
@@ -47,14 +47,16 @@ function ignoredLine(text: string): string | undefined {
   });
 }
 
-/** `40 orders`, `40 %` or `orders`. */
+/** Parses `40 orders`, `40 %` or `orders`. */
 export function reportedProgress({ progress }: Report): WorkProgress | null {
   if (progress === undefined) return null;
   const [, percent, text] = /^(?:([0-9.]+)(?:\s*%)?(?=\s|$))?(.*)/s.exec(progress) ?? [];
   return progressOf(percent === undefined ? null : Number(percent), text);
 }
 
-/** What the report adds to the end of its job, and lines for the output, or ''. The exit code says whether the job has succeeded. */
+/**
+ * Returns what the report adds to the ending, and a note for the output (may be empty). It cannot change the outcome.
+ */
 export function reportedEnd(
   report: Report,
   hasSucceeded: boolean,

@@ -1,23 +1,23 @@
-/** The result of a run is kept in the state, so it is small. */
+/** Results are stored in the replicated state, so they must be small. */
 import { messageOf } from '../base/errors.ts';
 import { compactJson } from '../base/json-parts.ts';
 import { depthOfJson, JSON_DEPTH_MAX } from '../base/text.ts';
 
 const RESULT_BYTES_MAX = 64 * 1024;
 
-/** The result of work that is done: if it cannot be kept, the run succeeds without it, since a retry would do the work twice. */
+/** A result that cannot be kept is omitted and the run still succeeds, because a retry would repeat the work. */
 export interface KeptResult {
-  /** JSON text, or null. */
+  /** JSON text. */
   readonly result: string | null;
-  /** In a few words why the result is left out; '' if it is kept. */
+  /** Why the result was omitted; empty if it was kept. */
   readonly reason: string;
-  /** The same as a line of the output. */
+  /** The same explanation as a line for the output. */
   readonly note: string;
 }
 
 export const NO_RESULT: KeptResult = { result: null, reason: '', note: '' };
 
-/** `write` makes the JSON text, and may throw. */
+/** `write` produces the JSON text and may throw. */
 export function keepResult(write: () => string | undefined): KeptResult {
   let result: string | undefined;
   try {
@@ -35,7 +35,7 @@ export function keepResult(write: () => string | undefined): KeptResult {
   return { result, reason: '', note: '' };
 }
 
-/** What a function may return in place of a value whose JSON is there: `JSON.parse` would round long numbers. */
+/** Lets a function return JSON text as its result, because `JSON.parse` would round large numbers. */
 export class WrittenResult {
   readonly text: string;
 
@@ -44,7 +44,7 @@ export class WrittenResult {
   }
 }
 
-/** As `keepResult`, of JSON that somebody else has written: long numbers stay as they are. */
+/** Like `keepResult`, for existing JSON text. Preserves large numbers. */
 export function keepWrittenResult(text: string): KeptResult {
   return keepResult(() => {
     JSON.parse(text);

@@ -3,11 +3,11 @@ import { readSaidRetry, SAID_RETRY } from '../jobs/retry.ts';
 import { AttemptFailure } from './attempt-failure.ts';
 
 export interface FailOptions {
-  /** `false`: no other attempt helps. A duration such as `5m`: the next one begins so much later. Default: as the job says. */
+  /** `false` prevents retries; a duration such as `5m` sets the retry delay. Default: the job's retry policy. */
   readonly retry?: false | string;
 }
 
-/** What work throws that has failed for a reason of its own. */
+/** Implements `fail()`, with which job code fails its attempt deliberately. */
 export function failWork(reason: string, { retry }: FailOptions = {}): never {
   const retryInMs = readSaidRetry(retry);
   if (retry !== undefined && retryInMs === undefined) {

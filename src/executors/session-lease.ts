@@ -1,14 +1,16 @@
 /**
- * Whether this node may start work: a leader has confirmed its session by the lease. A rule: times are monotonic ms and
- * passed in.
+ * The lease that allows a node to start work: a leader must have confirmed its session within the lease period. Pure
+ * logic; callers pass in monotonic times in ms.
  *
- * The lease counts from when this node sent what the leader answers, since the leader counts its silence from when it
- * heard the same: so the lease is over before the session can be closed. What the node hears unasked proves nothing,
- * for its own words may not get through. A beacon only says whom to talk to.
+ * The lease runs from when the node sent the message that the leader answered. The leader's session timeout runs from
+ * when it received that message, so the lease always expires before the session can be closed. Unsolicited messages
+ * prove nothing, because the node's own messages may not be getting through; a beacon only identifies the leader.
  */
 import type { ToNode } from './protocol.ts';
 
-/** Of the lease. By the default of 5 s every other heartbeat is answered. */
+/**
+ * Fraction of the lease during which it counts as fresh. With the default of 5 s, every other heartbeat is answered.
+ */
 const YOUNG_SHARE = 0.3;
 
 export class SessionLease {
@@ -18,12 +20,12 @@ export class SessionLease {
   #term = -1;
   #welcomedBy: string | null = null;
   #session: number | null = null;
-  /** When the newest word of this node was sent that a leader has answered with the present session. */
+  /** Send time of the latest message that a leader has answered with the current session. */
   #answeredMs = Number.NEGATIVE_INFINITY;
   #keptUntilMs = Number.NEGATIVE_INFINITY;
-  /** Time of the cluster less the monotonic one here; null: no leader has told it. */
+  /** Cluster time minus local monotonic time; null until a leader has sent its time. */
   #clusterOffsetMs: number | null = null;
-  /** The machine slept before: what was said then counts no more. */
+  /** When the machine last woke from suspend. Earlier messages no longer count. */
   #awakeSinceMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: { readonly boot: number; readonly leaseMs: number }) {
@@ -39,18 +41,18 @@ export class SessionLease {
     return this.#session;
   }
 
-  /** The leader does not know this boot, or has to confirm its session again. */
+  /** True if the leader does not know this boot yet or must confirm the session again. */
   isHelloDue(nowMs: number): boolean {
     return this.#welcomedBy !== this.#leader || !this.mayStart(nowMs);
   }
 
-  /** What `SleepWatch` says, before anything is asked here. */
+  /** Call with the value from `SleepWatch` before querying the lease. */
   heedSleep(awakeSinceMs: number): void {
     this.#awakeSinceMs = awakeSinceMs;
     if (this.#answeredMs <= awakeSinceMs) this.#forgetAnswers();
   }
 
-  /** An answer within the next second or two is soon enough: the one before may have got lost. */
+  /** True if the lease is fresh enough to wait a second or two for the next response, even if one gets lost. */
   isYoung(nowMs: number): boolean {
     return this.#welcomedBy === this.#leader && nowMs - this.#answeredMs <= YOUNG_SHARE * this.#leaseMs;
   }
@@ -59,20 +61,21 @@ export class SessionLease {
     return nowMs - this.#answeredMs <= this.#leaseMs;
   }
 
-  /** No leader gives this node up before. */
+  /** No leader expires this node's session before this time. */
   get keptUntilMs(): number {
     return this.#keptUntilMs;
   }
 
   /**
-   * Time of the cluster, whatever the wall clock here says. The leader told it after this node had asked: counted from there
-   * it is never behind, and ahead by the way to the leader at most. Null: no leader has told it.
+   * Returns cluster time, independent of the local wall clock, or null if no leader has sent it. The leader read its
+   * clock after the node sent its request, so the estimate is never behind, and is ahead by at most the one-way
+   * latency.
    */
   clusterMs(nowMs: number): number | null {
     return this.#clusterOffsetMs === null ? null : nowMs + this.#clusterOffsetMs;
   }
 
-  /** A beacon; one of an older term is nobody's. */
+  /** Handles a beacon, ignoring those from older terms. */
   hear(leader: string, term: number): 'old' | 'same-leader' | 'new-leader' {
     if (term < this.#term) return 'old';
     const isNew = leader !== this.#leader || term !== this.#term;
@@ -82,7 +85,7 @@ export class SessionLease {
     return isNew ? 'new-leader' : 'same-leader';
   }
 
-  /** Sessions are log indexes, so a lower one is an old message. `echoMs` is when what it answers was sent here. */
+  /** Session IDs are log indexes, so a lower one indicates a stale message. */
   welcome({
     leader,
     boot,
@@ -93,7 +96,7 @@ export class SessionLease {
   }: Omit<Extract<ToNode, { type: 'welcome' }>, 'type'>): 'old' | 'same-session' | 'new-session' {
     if (boot !== this.#boot || (this.#session !== null && session < this.#session)) return 'old';
     const isNew = session !== this.#session;
-    // What was answered for another session says nothing about this one.
+    // Responses for another session do not extend this session's lease.
     if (isNew) this.#forgetAnswers();
     if (leader === this.#leader && echoMs > this.#awakeSinceMs) {
       this.#welcomedBy = leader;

@@ -1,10 +1,10 @@
-/** Which stream of a job wrote what, where the job has them told apart (`streams: split`). */
+/** Records which stream wrote each range of output, for jobs with `streams: split`. */
 export type StreamName = 'both' | 'out' | 'err';
 
-/** From this place in the output on. */
+/** The stream that wrote the output from byte offset `from` on. */
 export type StreamChange = readonly [from: number, stream: StreamName];
 
-/** A job that changes between its streams more often has the rest of its output marked `both`. */
+/** After this many switches between streams, the remaining output is marked `both`. */
 const CHANGES_MAX = 100_000;
 
 export class Streams {
@@ -17,7 +17,7 @@ export class Streams {
   }
 }
 
-/** The first stands at `from`. */
+/** Returns the changes in a range of output. The first is clamped to `from`. */
 export function changesWithin(changes: readonly StreamChange[], from: number, to: number): readonly StreamChange[] {
   const first = Math.max(
     0,

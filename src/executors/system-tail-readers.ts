@@ -1,11 +1,11 @@
 import type { WorkProgress } from '../jobs/work-progress.ts';
 import type { OutputPart, PartWanted } from './executor.ts';
 
-/** What is written within this time goes to a reader together. */
+/** Output written within this interval is sent to a reader in one response. */
 const LOOK_MS = 50;
-/** More do not wait: they are answered with what there is. */
+/** Further readers get an immediate response with whatever is available. */
 const WAITING_MAX = 1_000;
-/** Progress alone goes to a reader so often at most. */
+/** Minimum interval between responses that carry only progress. */
 const PROGRESS_MS = 1_000;
 
 export interface GrowingOutput {
@@ -17,7 +17,7 @@ export interface GrowingOutput {
 interface Waiting {
   readonly wanted: PartWanted;
   readonly output: GrowingOutput;
-  /** As it was when the reader asked. */
+  /** Progress at the time of the request. */
   readonly progress: WorkProgress | null;
   readonly progressFromMs: number;
   readonly untilMs: number;
@@ -25,11 +25,11 @@ interface Waiting {
 }
 
 /**
- * Answers those who read outputs while they grow. Each asks for the next part when it has use for it, so a slow one holds up
- * neither the run nor other readers. An output that nobody reads costs nothing here.
+ * Serves readers of live output by long polling. Readers pull, so a slow one blocks neither the run nor other readers.
+ * Output that is not being read costs nothing here.
  */
 export class TailReaders {
-  /** Of what runs. */
+  /** Returns the output of a running execution. */
   readonly #outputOf: (execution: string) => GrowingOutput | undefined;
   readonly #waiting = new Set<Waiting>();
   #timer: NodeJS.Timeout | null = null;

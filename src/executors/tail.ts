@@ -2,29 +2,29 @@ import type { Mask, MaskStream } from '../base/mask.ts';
 import type { WorkProgress } from '../jobs/work-progress.ts';
 import type { OutputPart } from './executor.ts';
 
-/** Many small writes are joined once there are so many of them, so that a byte costs no object. */
+/** Chunks are merged beyond this count, so that many small writes do not cost one object each. */
 const CHUNKS_MAX = 256;
 
 /**
- * Keeps the last `bytesMax` bytes that were written, and counts all. Cheap at any rate: a write is one push, and what
- * falls out is dropped by whole chunks.
+ * Keeps the last `bytesMax` bytes written and counts the total. Cheap at any rate: a write is one push, and old data is
+ * dropped in whole chunks.
  */
 export class Tail {
   readonly #bytesMax: number;
   #chunks: Uint8Array[] = [];
   #keptBytes = 0;
   #totalBytes = 0;
-  /** What the attempt has said last. */
+  /** The latest progress reported by the attempt. */
   progress: WorkProgress | null = null;
   readonly #masking: MaskStream | undefined;
 
-  /** `mask` hides secrets before anything is kept or counted. */
+  /** `mask` redacts secrets before anything is kept or counted. */
   constructor(bytesMax: number, mask?: Mask) {
     this.#bytesMax = bytesMax;
     this.#masking = mask?.stream();
   }
 
-  /** All bytes that were written, kept or not. */
+  /** Includes discarded bytes. */
   get totalBytes(): number {
     return this.#totalBytes;
   }
@@ -34,7 +34,7 @@ export class Tail {
     this.#keep(this.#masking?.write(bytes) ?? bytes);
   }
 
-  /** Nothing is written any more: what may have been the beginning of a secret is none. */
+  /** Flushes the bytes that were buffered because they might have been the start of a secret. */
   end(): this {
     if (this.#masking !== undefined) this.#keep(this.#masking.end());
     return this;
@@ -58,7 +58,7 @@ export class Tail {
     this.#keptBytes = joined.length;
   }
 
-  /** What was written from `from` on, at most `bytesMax`, or from the oldest byte on that is kept. */
+  /** Reads up to `bytesMax` bytes from offset `from`, or from the oldest kept byte if that is later. */
   readFrom(from: number, bytesMax: number): OutputPart {
     const oldest = this.#totalBytes - Math.min(this.#keptBytes, this.#bytesMax);
     const start = Math.min(Math.max(from, oldest), this.#totalBytes);
@@ -73,7 +73,7 @@ export class Tail {
     return { from: start, bytes: Buffer.concat(wanted), writtenBytes: this.#totalBytes };
   }
 
-  /** A copy of the kept bytes. */
+  /** Returns a copy of the kept bytes. */
   read(): Uint8Array {
     const joined = Buffer.concat(this.#chunks);
     return joined.subarray(Math.max(0, joined.length - this.#bytesMax));

@@ -4,17 +4,17 @@ import type { Task } from './executor.ts';
 import type { ExecuteItem } from './protocol.ts';
 import { openSecrets, type SecretOpener } from './secrets/open-secrets.ts';
 
-/** As many as Dkron keeps. They fit into one frame. */
+/** The same limit as in Dkron. It fits in one frame. */
 export const OUTPUT_BYTES_MAX = 256_000;
 
 export interface TaskOptions {
-  /** Opens the secrets that jobs name. Default: none opens. */
+  /** Decrypts the secrets that jobs refer to. Without it, none can be decrypted. */
   readonly secretBox?: SecretOpener;
-  /** Attempts learn to which trace they belong. Default: no. */
+  /** Pass a trace context to attempts. Default: false. */
   readonly isTraced?: boolean;
 }
 
-/** The task for an executor, or a text that says which secret is missing. */
+/** Returns the task for an executor, or an error message about a secret that is unavailable. */
 export function taskOfItem(item: ExecuteItem, { secretBox, isTraced = false }: TaskOptions): Task | string {
   const { session: _session, notBeforeMs: _notBefore, startByMs: _startBy, secrets: _secrets, ...rest } = item;
   const opened = openSecrets(item, secretBox);

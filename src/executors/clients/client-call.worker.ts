@@ -1,4 +1,4 @@
-/** On a thread of the client host: loads the client that a job needs, and lets it do the work. */
+/** Runs on a thread of the client host. Loads the client that a job needs and calls it. */
 import { fileURLToPath } from 'node:url';
 import { kindOf } from '../../jobs/options/executor-kinds.ts';
 import { readOptions } from '../../jobs/options/read-options.ts';
@@ -6,33 +6,31 @@ import { AttemptFailure } from '../attempt-failure.ts';
 import type { ClientWork } from './client-executor.ts';
 import { installCommand, isInstalled } from './system-packages.ts';
 
-/** What each client is given beside its options. */
 export interface ClientContext {
   readonly task: ClientWork['task'];
-  /** Of each message or request: the trace, if runs are traced, so that spans of receivers stand below the attempt's. */
+  /** Headers for each message or request. They carry the trace context if tracing is on. */
   readonly headers: Readonly<Record<string, string>>;
-  /** Of this attempt: the same for no other one. */
+  /** Unique to this attempt. */
   readonly execution: string;
-  /** The same for each attempt that repeats this one, so that receivers can leave out doubles. */
+  /** Stable across retries, so that receivers can deduplicate. */
   readonly messageId: string;
-  /** Aborted when the attempt is to end before its time. The thread goes on for the job's `grace` at most. */
+  /** Aborted when the attempt must stop. The thread then has at most the job's `grace` to finish. */
   readonly signal: AbortSignal;
-  /** Adds a line to the output. */
+  /** Appends a line to the output. */
   readonly log: (...values: readonly unknown[]) => void;
-  /** Adds to the output, as it is. */
+  /** Appends raw text to the output. */
   readonly write: (text: string) => void;
-  /** Tells how far the work is. */
   readonly progress: (percent: number | null, text?: string) => void;
 }
 
-/** Ends the attempt with success and gives its result, or throws: `AttemptFailure` for what an operator can understand from its words. */
+/** Resolves with the result on success. Throws `AttemptFailure` for expected failures that need no stack trace. */
 export type RunClient<Options> = (options: Options, context: ClientContext) => Promise<unknown>;
 
 interface FunctionContext extends Pick<ClientContext, 'execution' | 'signal' | 'log' | 'progress'> {}
 
 export async function callClient({ executor, config, task }: ClientWork, context: FunctionContext): Promise<unknown> {
   const read = readOptions(executor, config);
-  // The node has read them before.
+  // The node has already validated the options.
   if (read.type === 'faults') throw new AttemptFailure('bad configuration');
   const { run } = await load(executor);
   const { execution, log, progress } = context;
@@ -44,14 +42,14 @@ export async function callClient({ executor, config, task }: ClientWork, context
     return await run(read.options, { task, headers, execution, messageId, log, write, progress, signal });
   } catch (error) {
     if (error instanceof AttemptFailure && error.how === 'held') throw error;
-    // Words of the library on its broken connection would hide who broke it.
+    // After an abort, the library's connection error would obscure the real cause.
     throw signal.aborted ? new AttemptFailure('stopped') : error;
   }
 }
 
 async function load(executor: string): Promise<{ readonly run: RunClient<unknown> }> {
   const file = fileURLToPath(import.meta.url);
-  // Looked for before the import: Node remembers for good which package it has not found, and an operator may install it now.
+  // Check before importing: Node caches failed lookups permanently, and an operator may install the package later.
   const missing = (kindOf(executor)?.needs ?? []).filter((name) => !isInstalled(name, file)).join(' ');
   if (missing === '')
     return (await import(`./${kindOf(executor)?.sameAs ?? executor}-client.js`)) as {

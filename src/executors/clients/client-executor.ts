@@ -1,7 +1,7 @@
 /**
- * Executors that ask something else to do the work: a message broker, a container engine, a cluster. Each is a function of Carillon's
- * own, `<executor>-client.ts`, and runs as the functions of users do: on a thread of a process beside the node, with a time limit, its
- * output read while it runs. So no client library can hurt the node, and none is loaded before a job needs it.
+ * Executors that delegate the work to a message broker, container engine or cluster. Each is a built-in function in
+ * `<executor>-client.ts` and runs like a user function: on a thread of a separate process, with a timeout and live
+ * output. Client libraries therefore cannot harm the node, and are loaded only when a job needs them.
  */
 import { fileURLToPath } from 'node:url';
 import { faultsText } from '../../jobs/options/faults-text.ts';
@@ -12,7 +12,7 @@ import { callParts, FunctionExecutor } from '../functions/function-executor.ts';
 import type { FunctionCall } from '../hosts/host-protocol.ts';
 import type { UserWorkOptions } from '../hosts/system-run-host.ts';
 
-/** What `client-call.worker.ts` is given. */
+/** The input of `client-call.worker.ts`. */
 export interface ClientWork {
   readonly executor: string;
   readonly config: ExecutorConfig;
@@ -31,11 +31,11 @@ export interface ClientWork {
   >;
 }
 
-/** One for all clients: they share its process. */
+/** All clients share one executor and its process. */
 export function createClientExecutor(options: Omit<UserWorkOptions, 'inheritEnvironment'>): FunctionExecutor {
   return new FunctionExecutor({
     ...options,
-    // The libraries find addresses, certificates and credentials there.
+    // The libraries read addresses, certificates and credentials from the environment.
     inheritEnvironment: true,
     name: 'client host',
     directory: fileURLToPath(new URL('.', import.meta.url)),
@@ -44,7 +44,7 @@ export function createClientExecutor(options: Omit<UserWorkOptions, 'inheritEnvi
   });
 }
 
-/** The library of Kubernetes takes 60 MB on each thread. */
+/** The Kubernetes library uses 60 MB per thread. */
 const THREAD_BYTES = 64 * 1024 * 1024;
 
 function callOf(task: Task): FunctionCall | string {

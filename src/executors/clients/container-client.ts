@@ -1,10 +1,10 @@
 /**
- * Runs a container and follows it to its end.
+ * Runs a container and waits for it to exit.
  *
  *   image there? ─► create ─► attach ─► start ─► wait ─► remove
  *                                         └ abort: stop, which is TERM and KILL
  *
- * The labels say whose container it is, so that others can remove it if this thread or its node ends first.
+ * Labels record the container's owner, so that it can be removed if this thread or its node dies first.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { messageOf } from '../../base/errors.ts';
@@ -24,7 +24,7 @@ import { isDoneWithin } from './unless-ended.ts';
 
 type Options = OptionValues<typeof CONTAINER.options>;
 
-/** How long a restart of the engine may take, which containers can outlive. */
+/** How long to wait for the engine to restart. Containers can survive that. */
 const AWAY_MS_MAX = 120_000;
 const AGAIN_MS = 1_000;
 const OUTPUT_END_MS = 5_000;
@@ -32,7 +32,7 @@ const OUTPUT_END_MS = 5_000;
 export async function run(options: Options, context: ClientContext): Promise<unknown> {
   const engine = ContainerEngine.find();
   const labels = labelsOf(context, process.env);
-  // An earlier attempt, whose node has died, may have left one.
+  // An earlier attempt whose node died may have left a container.
   const cluster = clusterOf(process.env);
   await engine.removeAll(labels.ofTarget, (found) => clusterIn(found) === cluster);
   await provideImage(engine, options, process.env, context.log);
@@ -48,7 +48,7 @@ export async function run(options: Options, context: ClientContext): Promise<unk
     context.signal.addEventListener('abort', stop);
     if (context.signal.aborted) stop();
     const exitCode = await exitCodeOf(engine, id, context, output);
-    // Work that is done does not fail for want of its report.
+    // An unreadable report must not fail finished work.
     const report = await reportIn(engine, id, context.execution).catch((error: unknown) => {
       context.log(`carillon: the report of the container cannot be read: ${messageOf(error)}`);
       return '';
@@ -57,7 +57,7 @@ export async function run(options: Options, context: ClientContext): Promise<unk
   } finally {
     following.end();
     context.signal.removeEventListener('abort', stop);
-    // The next start of the node finds it.
+    // If this fails, the node removes the container at its next start.
     await engine.remove(id).catch(() => {});
   }
 }
@@ -68,7 +68,7 @@ async function failureOf(engine: ContainerEngine, id: string, exitCode: number):
   return new AttemptFailure(isMemory ? 'memory limit' : `exit status ${exitCode}`, '', exitCode);
 }
 
-/** Resolves once the output is read from now on; the promise inside resolves at its end. */
+/** Resolves once attached. `end` resolves when the output ends. */
 async function attach(
   engine: ContainerEngine,
   id: string,
@@ -80,7 +80,7 @@ async function attach(
   throw new AttemptFailure('not started', `container: its output cannot be read: status ${stream.statusCode}`);
 }
 
-/** Waits for the end, and for the engine if that restarts meanwhile: https://docs.docker.com/engine/daemon/live-restore/ */
+/** Waits for the exit, even across an engine restart: https://docs.docker.com/engine/daemon/live-restore/ */
 async function exitCodeOf(
   engine: ContainerEngine,
   id: string,
@@ -97,7 +97,7 @@ async function exitCodeOf(
         awaySinceMs = undefined;
       }
       const { body } = mustBe(await engine.ask('POST', `/containers/${id}/wait`), 'lost');
-      // A container that had ended before it was attached again has no output, and no end of it.
+      // If the container exited before reattaching, the stream never ends.
       if (output === first) await output.end;
       else await isDoneWithin(OUTPUT_END_MS, context.signal, output.end);
       return (JSON.parse(body) as { readonly StatusCode: number }).StatusCode;
@@ -135,14 +135,14 @@ async function create(
     ...(cwd === '' ? {} : { WorkingDir: cwd }),
     HostConfig: {
       Binds: volumes,
-      // The output is read here, and stays on no disk of the engine.
+      // Output is read from the attached stream, so the engine need not store it.
       LogConfig: { Type: 'none' },
       ...(network === '' ? {} : { NetworkMode: network }),
       ...(memory === null ? {} : { Memory: memory, MemorySwap: memory }),
     },
   });
   const { Id: id, Warnings: warnings } = JSON.parse(mustBe(answer, 'not created').body) as Created;
-  // Such as a memory limit that this kernel cannot keep. Others are of the machine, and would come with each run.
+  // For example, a memory limit that the kernel cannot enforce. Other warnings are about the machine and would recur.
   for (const warning of warnings ?? []) if (/discarded/i.test(warning)) log(`container: ${warning}`);
   return id;
 }

@@ -1,9 +1,9 @@
-/** By its labels a container says whose it is. */
+/** Labels that identify a container's owner. */
 import type { ClientContext } from './client-call.worker.ts';
 
 type Labels = Readonly<Record<string, string>>;
 
-/** The client host finds the node in its environment. */
+/** Environment variables that identify the node and its boot to the client host. */
 export const OWNER = 'CARILLON_CONTAINER_OWNER';
 export const LIFE = 'CARILLON_CONTAINER_LIFE';
 const NODE_LABEL = 'carillon.node';
@@ -11,11 +11,11 @@ export const LIFE_LABEL = 'carillon.life';
 
 export interface ContainerLabels {
   readonly all: Labels;
-  /** All attempts of one target of a run have these, and so may runs of other clusters. */
+  /** Shared by all attempts for one target of a run. Runs of other clusters may match too. */
   readonly ofTarget: Labels;
 }
 
-/** Clusters may share an engine, and their runs have the same ids. */
+/** Clusters may share an engine and use the same run IDs. */
 export function clusterOf(environment: Readonly<Record<string, string | undefined>>): string {
   return environment[OWNER]?.split('/')[0] ?? '';
 }
@@ -37,7 +37,7 @@ export function ofExecution(execution: string): Labels {
   return { 'carillon.execution': execution };
 }
 
-/** Of a node, and of its life from one start to its end. */
+/** Returns the labels for the node and for its current boot. */
 export function nodeLabels(environment: Readonly<Record<string, string | undefined>>): {
   readonly node: Labels;
   readonly life: Labels;

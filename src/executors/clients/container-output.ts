@@ -1,6 +1,6 @@
 import { StringDecoder } from 'node:string_decoder';
 
-/** Frames of both streams, each with a head of 8 bytes that ends with its length. Resolves at the end. */
+/** Demultiplexes Docker's output stream until it ends. Each frame has an 8-byte header that ends with its length. */
 export async function copyOutput(stream: AsyncIterable<Buffer>, write: (text: string) => void): Promise<void> {
   const decoders = new Map<number, StringDecoder>();
   let rest: Buffer = Buffer.alloc(0);
@@ -21,7 +21,7 @@ export async function copyOutput(stream: AsyncIterable<Buffer>, write: (text: st
       }
     }
   } catch {
-    // The engine has gone: the wait for the container fails as well, and says why.
+    // The engine is gone. The wait for the container also fails and reports the cause.
   }
   for (const decoder of decoders.values()) write(decoder.end());
 }

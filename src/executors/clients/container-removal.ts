@@ -2,7 +2,7 @@ import { LIFE_LABEL, nodeLabels, ofExecution } from './container-labels.ts';
 import type { RemoteWorkOptions } from './remote-work-executor.ts';
 import { ContainerEngine } from './system-container-engine.ts';
 
-/** For a node: `environment` is that of its client host. */
+/** Returns the node's container cleanup functions. `environment` is the client host's environment. */
 export function containerRemoval(
   environment: Readonly<Record<string, string | undefined>>,
 ): Required<Pick<RemoteWorkOptions, 'remove' | 'removeOld'>> {

@@ -9,7 +9,7 @@ type Options = OptionValues<typeof GCPPUBSUB.options>;
 
 export async function run(options: Options, { signal, log }: ClientContext): Promise<void> {
   const { project, topic, data, attributes } = options;
-  // As in the libraries of Google: a server for tests, which asks for no credentials.
+  // As in Google's libraries, this selects an emulator, which needs no credentials.
   const emulator = process.env['PUBSUB_EMULATOR_HOST'] ?? '';
   const server = emulator === '' ? 'https://pubsub.googleapis.com' : `http://${emulator}`;
   const sender = emulator === '' ? await signIn(project) : new gaxios.Gaxios();
@@ -28,13 +28,13 @@ export async function run(options: Options, { signal, log }: ClientContext): Pro
   }
 }
 
-/** As the node's environment says, or as the machine is allowed to by Google. */
+/** Uses Application Default Credentials, from the node's environment or the machine's identity. */
 export async function signIn(project: string): Promise<AuthClient> {
   try {
-    // With its project: the library would search for one.
+    // Pass the project so that the library does not search for one.
     const auth = new GoogleAuth({ projectId: project, scopes: 'https://www.googleapis.com/auth/pubsub' });
     const client = await auth.getClient();
-    // As Google's own clients do: a key signs for itself, and nobody is asked for a token.
+    // Like Google's own clients, use a self-signed JWT instead of fetching a token.
     if (client instanceof JWT) client.useJWTAccessWithScope = true;
     return client;
   } catch (error) {
@@ -42,14 +42,14 @@ export async function signIn(project: string): Promise<AuthClient> {
   }
 }
 
-/** Google's words, in place of `Request failed with status code 404`. */
+/** Returns Google's error message, instead of `Request failed with status code 404`. */
 function refusalOf(error: unknown): string | undefined {
   if (!(error instanceof gaxios.GaxiosError)) return undefined;
   const { error: refusal } = (error.response?.data ?? {}) as { readonly error?: { readonly message?: string } };
   return refusal?.message;
 }
 
-/** Google has refused the message, or there was no connection to send it on. */
+/** True if Google rejected the message or no connection could be made. */
 function isUnsent(error: unknown): boolean {
   if (!(error instanceof gaxios.GaxiosError)) return false;
   const { status = 0, code = '' } = error;

@@ -29,7 +29,7 @@ export async function run(options: Options, { signal, write, log, headers }: Cli
     const failure = await call(`/${target.service}/${target.method}`, request, (answer) => {
       write(`${answerText(method, registry, answer)}\n`);
     });
-    // The library ends the call at the first byte of such an answer, which a server sends once it is done.
+    // The library aborts at the first byte of an oversized response, but by then the server has handled the call.
     const isTooLong = failure?.details.endsWith(` vs ${ANSWER_BYTES_MAX})`) === true;
     const code = isTooLong ? status.OK : (failure?.code ?? status.OK);
     if (isTooLong) log(`the answer is left out: it has more than ${ANSWER_BYTES_MAX} bytes`);
@@ -49,7 +49,7 @@ interface Connection {
   readonly signal: AbortSignal;
 }
 
-/** Whether a method takes one request or several, and gives one answer or several, is the same on the wire. */
+/** Unary and streaming methods look the same on the wire, so every call is made as a bidirectional stream. */
 function callOnce(
   { client, metadata, signal }: Connection,
   path: string,
@@ -73,7 +73,7 @@ function callOnce(
   });
 }
 
-/** `v1alpha` is what servers had before 2023, and what Dkron asks. */
+/** Falls back to `v1alpha`, which servers used before 2023 and which Dkron queries. */
 function reflectionBy(call: Call): AskReflection {
   let versions = ['v1', 'v1alpha'];
   return async (question) => {
@@ -120,7 +120,7 @@ function requestOf({ input }: DescMethod, registry: FileRegistry, body: string):
   }
 }
 
-/** The server has done the call, so an answer that nobody can read is no failure: it may hold an `Any` of an unknown type. */
+/** The call has succeeded, so an undecodable response (such as an `Any` of unknown type) is not a failure. */
 function answerText({ output }: DescMethod, registry: FileRegistry, answer: Uint8Array): string {
   try {
     return JSON.stringify(toJson(output, fromBinary(output, answer), { registry }), null, 2);
@@ -129,7 +129,7 @@ function answerText({ output }: DescMethod, registry: FileRegistry, answer: Uint
   }
 }
 
-/** Values of names in `-bin` are bytes, and stand there as base64. */
+/** Headers ending in `-bin` are binary, and jobs specify them in base64. */
 function metadataOf(headers: Headers, own: ClientContext['headers']): Metadata {
   const metadata = new Metadata();
   for (const [name, value] of headers)
@@ -147,5 +147,5 @@ function codeText(code: number): string {
   return `${code} ${GRPC_CODES[code] ?? ''}`.trimEnd();
 }
 
-/** Only the end of it is kept; the bound is for the memory of the thread. */
+/** Bounds the thread's memory. Only the tail of a response is kept anyway. */
 const ANSWER_BYTES_MAX = 32 * 1024 * 1024;

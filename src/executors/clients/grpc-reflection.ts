@@ -1,21 +1,21 @@
-/** Asks a gRPC server what its services look like, as grpcurl does, so that a job needs no files of them. */
+/** Fetches service descriptors through gRPC reflection, like grpcurl, so that jobs need no `.proto` files. */
 import { create, createFileRegistry, type FileRegistry, fromBinary } from '@bufbuild/protobuf';
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { type DescriptorProto, type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 
-/** Sends one question to the reflection service, and gives the one answer. */
+/** Sends one request to the reflection service and returns its response. */
 export type AskReflection = (question: Uint8Array) => Promise<Uint8Array>;
 
-/** Fields of the questions and answers in `reflection.proto`, which are the same in v1 and v1alpha. */
+/** Field numbers in `reflection.proto`, identical in v1 and v1alpha. */
 const FILE_BY_NAME = 3;
 const FILE_WITH_SYMBOL = 4;
 const ANSWERED_FILES = 4;
 const ANSWERED_ERROR = 7;
 
-/** More is no service that a job can mean. */
+/** No realistic service needs more files. */
 const FILES_MAX = 1_000;
 
-/** The file of a service, and all that it imports. Undefined: the server does not know the service. */
+/** Returns the service's file with all its imports, or undefined if the server does not know the service. */
 export async function describeService(ask: AskReflection, service: string): Promise<FileRegistry | undefined> {
   const files = new Map<string, FileDescriptorProto>();
   const add = async (field: number, text: string): Promise<boolean> => {
@@ -31,7 +31,7 @@ export async function describeService(ask: AskReflection, service: string): Prom
     return true;
   };
   if (!(await add(FILE_WITH_SYMBOL, service))) return undefined;
-  // Some servers send imported files unasked, others do not.
+  // Some servers send imported files unprompted; others do not.
   for (let name = missingOf(files); name !== undefined; name = missingOf(files)) {
     const isKnown = files.size < FILES_MAX && (await add(FILE_BY_NAME, name)) && files.has(name);
     if (!isKnown) throw new Error(`the reflection service does not give ${name}, which ${service} needs`);
@@ -40,7 +40,7 @@ export async function describeService(ask: AskReflection, service: string): Prom
   return createFileRegistry(all, (name) => files.get(name));
 }
 
-/** Servers on Node leave out the names that fields have in JSON, which follow from their own. */
+/** Node.js servers omit JSON field names, so derive them from the proto names. */
 function nameInJson({ field, nestedType }: DescriptorProto): void {
   for (const one of field) one.jsonName ||= one.name.replace(/_+(.?)/g, (_, letter: string) => letter.toUpperCase());
   nestedType.forEach(nameInJson);
@@ -54,7 +54,7 @@ function missingOf(files: ReadonlyMap<string, FileDescriptorProto>): string | un
   return undefined;
 }
 
-/** Of a message in the wire format of protobuf, the texts and messages in one of its fields. */
+/** Returns the length-delimited values of one field of a protobuf message. */
 function partsOf(message: Uint8Array, field: number): readonly Uint8Array[] {
   const reader = new BinaryReader(message);
   const parts: Uint8Array[] = [];

@@ -36,7 +36,7 @@ export async function run(options: Options, { signal, log, headers }: ClientCont
   }
 }
 
-/** By callbacks: the library's own promises need Node 22. */
+/** Uses the callback API because the library's promises require Node 22. */
 function settled<Value>(
   begin: (done: (error: Error | null, value?: Value) => void) => void,
 ): Promise<Value | undefined> {
@@ -50,13 +50,13 @@ function producerFor(options: Options): Producer<string, string, string, string>
     clientId: 'carillon',
     bootstrapBrokers: [...brokerAddress],
     serializers: stringSerializers,
-    // The brokers wait for all replicas in sync, and store a message once that is sent again.
+    // Brokers wait for all in-sync replicas and deduplicate resent messages.
     idempotent: true,
-    // Without a number above 1 the library never gives up.
+    // The library retries forever unless this is above 1.
     retries: 3,
-    // Whether there are topics that nobody has made is for the brokers to say.
+    // Let the brokers decide whether to create missing topics.
     autocreateTopics: true,
-    // Messages of one key go where the clients of Java put them.
+    // Partition keys the same way as the Java clients.
     partitioner: compatibilityPartitioner,
     ...(tlsEnable
       ? {
@@ -68,14 +68,14 @@ function producerFor(options: Options): Producer<string, string, string, string>
   });
 }
 
-/** The library says that it has failed, and why in errors within its error. */
+/** Unwraps the library's nested errors to their root causes. */
 function causesOf(error: unknown): readonly unknown[] {
   const { errors = [], cause } = error as { readonly errors?: readonly unknown[]; readonly cause?: unknown };
   const within = [...errors, ...(cause === undefined ? [] : [cause])].flatMap(causesOf);
   return within.length > 0 ? within : [error];
 }
 
-/** A broker has answered that the message will never do. */
+/** True if a broker rejected the message permanently. */
 function isRefusal(cause: unknown): boolean {
   return (cause as { readonly canRetry?: boolean }).canRetry === false;
 }

@@ -1,12 +1,12 @@
 /**
- * Runs a Job in Kubernetes and follows it to its end.
+ * Runs a Kubernetes Job and waits for it to finish.
  *
- *   is there a Job of an earlier attempt? ─ no ─────────────────────────► create ─► follow
- *        ├ it works, or has succeeded ───────────────────────────────────────────────┘  └ abort: delete, which ends the pods
- *        └ it has failed, or is being deleted ─► wait until its pods are gone ─► create
+ *  is there a Job of an earlier attempt? ─ no ─────────────────────────► create ─► follow
+ *       ├ running or succeeded ─────────────────────────────────────────────────────┘  └ abort: delete the Job
+ *       └ failed or being deleted ─► wait until its pods are gone ─► create
  *
- * A Job lives on when its node is gone. So no two attempts of a run work side by side, and none repeats what another has done. The Job
- * is deleted by a call of its own (`REMOVAL`), once the node has stored how it ended.
+ * A Job outlives its node, so these checks keep attempts of a run from overlapping or repeating finished work. A
+ * separate call (`REMOVAL`) deletes the Job once the node has stored its outcome.
  */
 import { loadYaml } from '@kubernetes/client-node';
 import { taskEnvironment } from '../hosts/system-environment.ts';

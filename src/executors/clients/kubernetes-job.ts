@@ -1,4 +1,4 @@
-/** The Job of an attempt: from the short form, or from the manifest of the user. A rule. */
+/** Builds the Kubernetes Job for an attempt, from the short form or from the user's manifest. */
 import { sha256Hex } from '../../base/hash.ts';
 import type { KUBERNETES } from '../../jobs/options/kubernetes-kind.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
@@ -13,9 +13,14 @@ export interface JobManifest extends Fields {
   readonly metadata: Fields & { readonly name: string; readonly namespace?: string };
 }
 
-/** Nobody has to clean up after a node that never comes back. Until then the Job says how it has ended, whatever the manifest wants. */
+/**
+ * TTL of a finished Job, overriding the manifest. Keeps the outcome readable, and cleans up if the node never returns.
+ */
 const KEPT_SECONDS = 3_600;
-/** Kubernetes makes this file in each container, and tells 4 KiB of it with the end: https://kubernetes.io/docs/tasks/debug/debug-application/determine-reason-pod-failure/ */
+/**
+ * Kubernetes creates this file in every container and reports 4 KiB of it on termination:
+ * https://kubernetes.io/docs/tasks/debug/debug-application/determine-reason-pod-failure/
+ */
 const REPORT_PATH = '/dev/termination-log';
 const REPORT = 'CARILLON_REPORT';
 const TARGET = 'carillon.dev/target';
@@ -24,23 +29,23 @@ const CLUSTER = 'carillon.dev/cluster';
 const WORK = 'carillon.dev/work';
 
 export interface JobContext extends Pick<ClientContext, 'execution' | 'task'> {
-  /** Clusters may share a namespace, and their runs have the same ids. */
+  /** Clusters may share a namespace and use the same run IDs. */
   readonly cluster: string;
 }
 
 type Labels = Readonly<Record<string, string>>;
 
-/** Finds the Jobs and pods of all attempts of the same target of a run. */
+/** Selects the Jobs and pods of all attempts for one target of a run. */
 export function targetSelector(context: JobContext): string {
   return `${TARGET}=${targetOf(context)}`;
 }
 
-/** The selector also finds objects of other clusters and of later attempts. Jobs of earlier builds do not name their cluster. */
+/** Filters out objects of other clusters and later attempts. Jobs from older builds have no cluster label. */
 export function isOwn(labels: Labels = {}, { cluster, task }: JobContext): boolean {
   return (labels[CLUSTER] ?? labelFrom(cluster)) === labelFrom(cluster) && Number(labels[ATTEMPT]) <= task.attempt;
 }
 
-/** Whether a Job of an earlier attempt does just what this one is to do. */
+/** Whether an earlier attempt's Job was created with the same options. */
 export function doesSame(labels: Labels = {}, options: KubernetesOptions): boolean {
   return labels[WORK] === workLabel(options);
 }
@@ -49,7 +54,7 @@ function workLabel(options: KubernetesOptions): string {
   return sha256Hex(JSON.stringify(options)).slice(0, 16);
 }
 
-/** Labels begin and end with a letter or digit. */
+/** Label values must start and end with a letter or digit. */
 function labelFrom(cluster: string): string {
   return cluster.replace(/^[-_]+|[-_]+$/g, '');
 }
@@ -58,7 +63,7 @@ function targetOf({ execution, task }: JobContext): string {
   return execution.replace(REMOVAL, '').slice(0, -`-${task.attempt}`.length);
 }
 
-/** The same for each request of an attempt, so that none makes a second Job. */
+/** Deterministic per attempt, so that a retried request cannot create a second Job. */
 export function nameOf({ cluster, execution, task }: JobContext): string {
   return `${wordsFrom(task.job)}-${sha256Hex(`${cluster}/${execution}`).slice(0, 10)}`;
 }
@@ -91,7 +96,7 @@ export function jobManifest(
       labels: { ...fieldsIn(metadata, 'labels'), ...whose, [WORK]: workLabel(options) },
     },
     spec: {
-      // Carillon tries again, as the job says.
+      // Carillon handles retries itself.
       backoffLimit: 0,
       ...spec,
       ttlSecondsAfterFinished: KEPT_SECONDS,
@@ -111,7 +116,7 @@ export function jobManifest(
   };
 }
 
-/** The first container does the work. It is told where its termination message lies, which a manifest may put elsewhere. */
+/** The first container does the work. Points `CARILLON_REPORT` at its termination message path. */
 function withReport([work, ...others]: readonly Fields[]): readonly Fields[] {
   if (work === undefined) return others;
   const { env, terminationMessagePath: path } = work;
@@ -141,12 +146,12 @@ function shortForm(
   return { apiVersion: 'batch/v1', kind: 'Job', spec: { template: { spec } } };
 }
 
-/** Kubernetes reads `$(NAME)` in a value as another variable, and `$$` as one sign. */
+/** Escapes `$`, because Kubernetes expands `$(NAME)` in values and reads `$$` as `$`. */
 function verbatim(text: string): string {
   return text.replaceAll('$', '$$$$');
 }
 
-/** The user's own text may name variables, but a secret in it is no such text. */
+/** Escapes only the secrets in a value, so that the user's own variable references still expand. */
 function withVerbatim(text: string, secrets: readonly string[]): string {
   const [longest, ...others] = secrets
     .filter((secret) => secret.includes('$'))
@@ -175,7 +180,7 @@ function readManifest(text: string, readYaml: (text: string) => unknown): Fields
   );
 }
 
-/** Carillon has a schedule of its own, so the CronJob's does not count. */
+/** Extracts the Job template. The CronJob's schedule is ignored in favour of Carillon's. */
 function jobOfCronJob(fields: Fields): Fields {
   const template = fieldsIn(fieldsIn(fields, 'spec'), 'jobTemplate');
   const { namespace } = fieldsIn(fields, 'metadata');
@@ -188,7 +193,7 @@ function fieldsIn(fields: Fields, name: string): Fields {
   return found !== null && typeof found === 'object' ? (found as Fields) : {};
 }
 
-/** Names in Kubernetes have fewer letters than ours. */
+/** Kubernetes names allow fewer characters than job names. */
 function wordsFrom(job: string): string {
   return (
     job

@@ -1,9 +1,9 @@
 import { messageOf } from '../../base/errors.ts';
 import { insist } from './system-kubernetes-api.ts';
 
-/** Copies what a container writes, over as many connections as that takes. */
+/** Streams a container's log, reconnecting as needed. */
 export class ContainerLog {
-  /** The log from this time on, or all of it for ''. Each line begins with its time. */
+  /** Opens the log from a timestamp, or from the start if it is empty. Each line starts with its timestamp. */
   readonly #open: (after: string) => AsyncIterable<string>;
   readonly #write: (text: string) => void;
   readonly #signal: AbortSignal;
@@ -17,7 +17,10 @@ export class ContainerLog {
     this.#signal = signal;
   }
 
-  /** To be called now and then: reads on after a break, and once more after the container has ended. Resolves at the end. */
+  /**
+   * Call periodically. Resumes after a disconnect, and once more after the container exits. Resolves when the stream
+   * ends.
+   */
   async follow(isRunning: boolean): Promise<void> {
     if (this.#isWhole && !isRunning) return;
     this.#reading ??= insist(this.#signal, () => this.#copy()).then(
@@ -25,7 +28,7 @@ export class ContainerLog {
         this.#reading = undefined;
         this.#isWhole = !isRunning;
       },
-      // A log that cannot be read is no failure of the work, and is not asked for again.
+      // An unreadable log does not fail the work and is not requested again.
       (error) => {
         if (!this.#signal.aborted) this.#write(`carillon: the log cannot be read: ${messageOf(error)}\n`);
       },
@@ -42,24 +45,24 @@ export class ContainerLog {
   }
 }
 
-/** How far a log was read: so many characters of the line of this time. */
+/** A log position: `length` characters into the line with timestamp `time`. */
 interface Place {
   readonly time: string;
   readonly length: number;
 }
 
-/** As Kubernetes writes it: `2026-12-21T03:00:00.123456789Z `. */
+/** Matches a Kubernetes timestamp such as `2026-12-21T03:00:00.123456789Z `. */
 const TIME = /^(\d{4}-\S+) /;
 const TIME_LENGTH_MAX = 40;
 
-/** Takes the times off lines, and leaves out the text up to `from`, which was read before. */
+/** Strips timestamps from lines and skips the text up to `from`, which has already been read. */
 export class TimedLines {
   readonly #from: Place;
   place: Place;
-  /** So many characters of this line were read before. */
+  /** Characters of the current line that have already been read. */
   #known = 0;
   #isWithinLine = false;
-  /** The start of a line, if its time has not come whole. */
+  /** The buffered start of a line whose timestamp is incomplete. */
   #rest = '';
 
   constructor(from: Place) {
@@ -89,7 +92,7 @@ export class TimedLines {
     return found;
   }
 
-  /** A line without time is a message of Kubernetes itself. */
+  /** A line without a timestamp is a message from Kubernetes itself. */
   #begin(time = ''): void {
     const { time: fromTime, length } = this.#from;
     this.#known = time === '' || time > fromTime ? 0 : time === fromTime ? length : Number.POSITIVE_INFINITY;

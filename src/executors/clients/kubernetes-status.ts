@@ -1,4 +1,4 @@
-/** Objects of Kubernetes, and what they say of the work: how it has ended, or why it does not begin. Rules. */
+/** Kubernetes object types, and pure functions that derive from them how a Job ended or why it is not starting. */
 
 export interface Named {
   readonly metadata: {
@@ -57,7 +57,7 @@ export interface JobEnd {
   readonly outcome: 'succeeded' | 'failed' | 'lost';
   readonly reason: string;
   readonly exitCode: number | null;
-  /** The container whose end is that of the Job, if that is known. */
+  /** The pod and container that determined the outcome, if known. */
   readonly pod?: string;
   readonly container?: string;
 }
@@ -65,14 +65,14 @@ export interface JobEnd {
 const SUCCEEDED: JobEnd = { outcome: 'succeeded', reason: '', exitCode: 0 };
 const DELETED: JobEnd = { outcome: 'lost', reason: 'its Job was deleted before it ended', exitCode: null };
 
-/** Undefined: the Job goes on. `isGone`: this is how it was last seen. */
+/** Returns undefined while the Job is active. With `isGone`, `job` is its last known state. */
 export function endOf(job: Job | undefined, pods: readonly Pod[], isGone: boolean): JobEnd | undefined {
   if (job === undefined) return isGone ? DELETED : undefined;
-  // The pods of a Job that meets its criteria have done their work.
+  // A Job that met its success criteria has done its work.
   if (conditionOf(job, 'Complete') ?? (isGone && conditionOf(job, 'SuccessCriteriaMet'))) return SUCCEEDED;
   const failure = conditionOf(job, 'Failed') ?? (isGone ? conditionOf(job, 'FailureTarget') : undefined);
   const { deletionTimestamp: deletedAt } = job.metadata;
-  // Pods that are deleted count as failed.
+  // Deletion makes pods fail, so it takes precedence over a later failure.
   const isDeletedFirst = deletedAt !== undefined && deletedAt <= (failure?.lastTransitionTime ?? '');
   if (isDeletedFirst) return DELETED;
   if (failure !== undefined) return failureOf(failure, pods);
@@ -83,7 +83,7 @@ function conditionOf({ status }: Job | Pod, type: string): Condition | undefined
   return status?.conditions?.find((condition) => condition.type === type && condition.status === 'True');
 }
 
-/** Kubernetes gives these reasons if a container has ended by itself. */
+/** The reasons that Kubernetes gives when a container exits by itself. */
 const BY_ITSELF = new Set(['', 'Error', 'Completed']);
 
 function failureOf({ message = 'the Job has failed' }: Condition, pods: readonly Pod[]): JobEnd {
@@ -91,7 +91,7 @@ function failureOf({ message = 'the Job has failed' }: Condition, pods: readonly
   return ends.at(-1) ?? { outcome: 'failed', reason: message, exitCode: null };
 }
 
-/** Undefined: it has not failed. */
+/** Returns undefined if the pod has not failed. */
 function podFailure(pod: Pod): JobEnd | undefined {
   const { reason = '', message = '', initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
   const failed = [...initContainerStatuses, ...containerStatuses].find(({ state }) => state?.terminated?.exitCode);
@@ -108,19 +108,19 @@ function podFailure(pod: Pod): JobEnd | undefined {
 
 export interface Obstacle {
   readonly text: string;
-  /** No waiting mends it. */
+  /** Waiting will not fix it. */
   readonly isHopeless: boolean;
-  /** The pod has its place, and the work cannot begin there: mostly nothing mends that but a change of the job. */
+  /** The pod is scheduled but the work cannot start, which usually requires changing the job. */
   readonly isInPod: boolean;
 }
 
-/** While a pod is prepared. */
+/** Normal waiting reasons during pod startup. */
 const USUAL = new Set(['', 'ContainerCreating', 'PodInitializing']);
 const HOPELESS = /^(InvalidImageName|ErrImageNeverPull)$/;
-/** Kubernetes goes on trying, and a registry may be down for a while: only these words are an answer for good. */
+/** Kubernetes keeps retrying and a registry may be down temporarily, so only these messages count as permanent. */
 const HOPELESS_WORDS = /not ?found|n't find|manifest unknown|not exist|denied|unauthorized|non-root|run as root/i;
 
-/** Why the Job does not go on, as far as it says so itself; undefined: it does. */
+/** Returns what is blocking the Job according to its status, or undefined if nothing is. */
 export function obstacleOf(job: Job | undefined, pods: readonly Pod[]): Obstacle | undefined {
   if (job === undefined) return undefined;
   const outside = (text: string): Obstacle => ({ text, isHopeless: false, isInPod: false });
@@ -133,7 +133,7 @@ export function obstacleOf(job: Job | undefined, pods: readonly Pod[]): Obstacle
   if (held === undefined) return undefined;
   const { reason = '', message = '' } = held.state?.waiting ?? {};
   const text = `container ${held.name}: ${inWords(reason, message)}`;
-  // Others, such as proxies, may wait while the work goes on. What has begun before is begun again as the manifest says.
+  // Sidecars may wait while the work continues, and restarts are governed by the manifest.
   const isBeside = !first.includes(held) && held.name !== workOf(job);
   if (isBeside || reason === 'CrashLoopBackOff') return outside(text);
   return { text, isHopeless: HOPELESS.test(reason) || HOPELESS_WORDS.test(message), isInPod: true };
@@ -143,12 +143,12 @@ export function hasBegun({ state }: Container): boolean {
   return state?.running !== undefined || state?.terminated !== undefined;
 }
 
-/** The first container does the work. */
+/** Returns the name of the first container, which does the work. */
 export function workOf({ spec }: Job): string {
   return spec.template.spec.containers[0]?.name ?? '';
 }
 
-/** What the work has written into its termination message, unless Kubernetes may have taken that from the log. */
+/** Returns the main container's termination message, unless Kubernetes may have copied it from the log. */
 export function reportOf(job: Job | undefined, pods: readonly Pod[]): string {
   const [work] = job?.spec.template.spec.containers ?? [];
   if (work === undefined || work.terminationMessagePolicy === 'FallbackToLogsOnError') return '';
@@ -160,7 +160,7 @@ export function isOpen(phase = 'Pending'): boolean {
   return phase !== 'Succeeded' && phase !== 'Failed';
 }
 
-/** Runs keep their reason in the state of the cluster. */
+/** Reasons are stored in the replicated state, so keep them short. */
 const WORDS_MAX = 300;
 
 export function inWords(reason = '', message = ''): string {

@@ -47,7 +47,7 @@ type Send = (
   connection: NatsConnection,
   options: Options,
   context: ClientContext,
-  /** Known once the connection is closed. */
+  /** Resolves once the connection is closed. */
   refusal: Promise<Error | undefined>,
 ) => Promise<void>;
 
@@ -60,7 +60,7 @@ async function publish(
   refusal: Promise<Error | undefined>,
 ): Promise<void> {
   connection.publish(subject, message, withHeaders(headers));
-  // The server answers in turn: it has taken or refused the message then.
+  // The server responds in order, so after a flush it has accepted or rejected the message.
   await connection.flush();
   await connection.close();
   const refused = await refusal;
@@ -71,7 +71,7 @@ async function publish(
 async function request(connection: NatsConnection, options: Options, { write, headers }: ClientContext) {
   const answer = await ask(connection, options, `nobody answers requests to ${options.subject}`, headers);
   write(answer.string());
-  // As services of NATS say that they have failed.
+  // The standard error headers of NATS services.
   const code = answer.headers?.get('Nats-Service-Error-Code') ?? '';
   if (code === '') return;
   const text = answer.headers?.get('Nats-Service-Error') ?? '';
@@ -116,8 +116,8 @@ async function open({ url, userName, password }: Options, { task, signal }: Clie
 }
 
 /**
- * Closes the connection with its server: the library would go on with another one, which knows nothing of what this one was asked.
- * Gives the first error that the server has reported.
+ * Closes the connection on disconnect, because the library would otherwise switch to a server that knows nothing of the
+ * pending request. Returns the first error that the server reported.
  */
 async function endWithServer(connection: NatsConnection): Promise<Error | undefined> {
   let refusal: Error | undefined;
@@ -128,7 +128,7 @@ async function endWithServer(connection: NatsConnection): Promise<Error | undefi
   return refusal;
 }
 
-/** A user who may not subscribe to answers has sent the message all the same. */
+/** Only publish violations count: if just the reply subscription was denied, the message was still sent. */
 function isRefused(error: unknown): boolean {
   const causes = [error, (error as Error).cause];
   return causes.some((cause) => cause instanceof PermissionViolationError && cause.operation === 'publish');

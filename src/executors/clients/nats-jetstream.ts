@@ -1,6 +1,7 @@
 /**
- * Stores the message of a run in a stream of JetStream, once. The stream itself knows a message that comes again for two minutes, if
- * its makers have not said otherwise (`duplicate_window`). Attempts can be further apart, so each but the first looks for its message.
+ * Publishes a run's message to a JetStream stream exactly once. A stream deduplicates only within its
+ * `duplicate_window`, two minutes by default. Attempts can be further apart, so each retry first searches the stream
+ * for its message.
  */
 import { createInbox, type Msg, type NatsConnection } from 'nats';
 import { messageOf } from '../../base/errors.ts';
@@ -9,17 +10,17 @@ import type { ClientContext } from './client-call.worker.ts';
 
 export interface Storing {
   readonly subject: string;
-  /** For each answer, in ms. */
+  /** Per response, in ms. */
   readonly timeout: number;
-  /** Sends the message with these headers, and gives the answer. */
+  /** Sends the message with these headers and returns the response. */
   readonly send: (headers: Readonly<Record<string, string>>) => Promise<Msg>;
 }
 
-/** Limit for each answer of JetStream's API. */
+/** Timeout for each JetStream API request. */
 const ANSWER_MS_MAX = 5_000;
-/** Newer messages of the stream than the one that an earlier attempt has stored. Of more the search would take too long. */
+/** Only this many of the newest messages are searched, to bound the time taken. */
 const SEARCHED_MAX = 100_000;
-/** Messages of a stream in another account may never arrive here. */
+/** Search timeout. Messages from a stream in another account may never arrive. */
 const SEARCH_MS_MAX = 30_000;
 const ID = 'Nats-Msg-Id';
 
@@ -37,7 +38,7 @@ export async function store(connection: NatsConnection, storing: Storing, contex
   log(`${duplicate === true ? 'an earlier attempt was stored' : 'stored'} in stream ${stream} as message ${seq}`);
 }
 
-/** The answer of a stream to a message. */
+/** A stream's publish acknowledgement. */
 interface Stored {
   readonly stream?: string;
   readonly seq?: number;
@@ -45,7 +46,7 @@ interface Stored {
   readonly error?: { readonly description: string };
 }
 
-/** Null as well if the user may only publish: the stream's own memory has to do then. */
+/** Also returns null if the user may only publish, in which case only the stream's own deduplication applies. */
 async function findStored(
   connection: NatsConnection,
   { subject, timeout }: Storing,
@@ -62,7 +63,7 @@ async function findStored(
   };
   const inbox = createInbox();
   const found = connection.subscribe(inbox);
-  // The other half is left to send the message.
+  // Leave half of the timeout for sending the message.
   const tooLong = setTimeout(() => found.unsubscribe(), Math.min(timeout / 2, SEARCH_MS_MAX));
   try {
     const { streams } = await ask<{ readonly streams?: readonly string[] }>('STREAM.NAMES', { subject });
@@ -94,12 +95,15 @@ async function findStored(
     return null;
   } finally {
     clearTimeout(tooLong);
-    // The server drops the consumer with it.
+    // Unsubscribing also makes the server drop the consumer.
     found.unsubscribe();
   }
 }
 
-/** `$JS.ACK.<stream>.<consumer>.<deliveries>.<seq>.<own seq>.<time>.<pending>`; newer servers put domain and account before the stream. */
+/**
+ * Parses `$JS.ACK.<stream>.<consumer>.<deliveries>.<seq>.<own seq>.<time>.<pending>`. Newer servers insert the domain
+ * and account before the stream.
+ */
 function placeOf(reply: string): { readonly seq: number; readonly pending: number } {
   const words = reply.split('.');
   const at = words.length > 9 ? 4 : 2;

@@ -21,7 +21,7 @@ export async function run(options: Options, context: ClientContext): Promise<voi
   }
 }
 
-/** The queue exists and is durable, or the server is RabbitMQ 4.3, which makes no queue that is neither durable nor exclusive. */
+/** The queue already exists as durable, or the server is RabbitMQ 4.3, which rejects transient non-exclusive queues. */
 const DURABLE_ONLY = /inequivalent arg 'durable'|transient_nonexcl_queues/;
 
 async function send(options: Options, context: ClientContext): Promise<void> {
@@ -52,21 +52,21 @@ async function send(options: Options, context: ClientContext): Promise<void> {
     const reason = isPublished && refusal === undefined ? 'not confirmed' : 'not sent';
     throw new AttemptFailure(reason, `rabbitmq: ${placeOf(options)}: ${messageOf(refusal ?? breach ?? error)}`);
   } finally {
-    // The library gives up a server that stays silent when it misses its heartbeats.
+    // The library drops an unresponsive server once it misses heartbeats.
     await closedSoon(signal, connection.close());
   }
 }
 
 /**
- * Waits while the server is short of memory or disk. It reads nothing more from a connection then, from the first message on, and
- * stores what has arrived there when it has room again, long after the attempt has ended. So the first message is one for nobody.
+ * Waits out a memory or disk alarm. During an alarm, the server stops reading a connection at its first publish and
+ * stores the buffered messages later, possibly long after the attempt has ended. So publish an unroutable probe first.
  */
 async function askForRoom(connection: ChannelModel, { execution }: ClientContext): Promise<void> {
   const channel = await connection.createChannel();
-  // The user may have no right to the default exchange. The server has read the message all the same.
+  // The user may lack permission for the default exchange, but the server has still read the probe.
   channel.on('error', () => {});
   channel.publish('', `carillon-${execution}`, Buffer.alloc(0), { mandatory: true });
-  // The server answers in turn.
+  // The server responds in order, so this waits until it has read the probe.
   await connection.createChannel();
 }
 
@@ -82,7 +82,7 @@ async function makeQueue(channel: ConfirmChannel, options: Options): Promise<voi
 async function publish(channel: ConfirmChannel, options: Options, context: ClientContext): Promise<void> {
   const { log, headers, messageId } = context;
   const queue = options['queue.name'];
-  // The server lists its default exchange by this name, and takes messages for the exchange without one.
+  // The server lists the default exchange as `amq.default`, but publishers must use the empty name.
   const exchange = options.exchange === 'amq.default' ? '' : options.exchange;
   let isReturned = false;
   channel.on('return', () => {
@@ -93,7 +93,7 @@ async function publish(channel: ConfirmChannel, options: Options, context: Clien
     mandatory: true,
     headers,
     contentType: options['message.content_type'] || 'text/plain',
-    // Dkron's clients send no 0, and RabbitMQ refuses one.
+    // Dkron's clients omit a delivery mode of 0, and RabbitMQ rejects it.
     ...(options['message.delivery_mode'] === 0 ? {} : { deliveryMode: options['message.delivery_mode'] }),
     messageId: options['message.messageId'] || messageId,
   });
@@ -121,21 +121,21 @@ async function open(options: Options, { task, signal }: ClientContext): Promise<
     timeout: CONNECT_MS,
     autoSelectFamilyAttemptTimeout: ADDRESS_MS,
     clientProperties: { connection_name: `carillon job ${task.job}` },
-    // The library's own reading breaks letters beyond ASCII.
+    // The library's own URL parsing corrupts non-ASCII characters.
     ...(isNamed ? { credentials: credentials.plain(percentDecoded(url.username), percentDecoded(url.password)) } : {}),
     ...(url.protocol === 'amqps:' ? { ca: trustedAuthorities().certificates } : {}),
   };
   try {
     return await unlessEnded(signal, connect(url.href, settings), (late) => late.close());
   } catch (error) {
-    // The library keeps the server's reason to itself.
+    // The library does not expose the server's reason.
     const isHostRefused = messageOf(error).includes('got <ConnectionClose');
     const why = isHostRefused ? 'there is no such virtual host, or the user may not use it' : messageOf(error);
     throw new AttemptFailure('no connection', `rabbitmq: ${placeOf(options)}: ${why}`);
   }
 }
 
-/** With the virtual host: each has queues and exchanges of its own. */
+/** Includes the virtual host, because each has its own queues and exchanges. */
 function placeOf({ url }: Options): string {
   return `${url.host}, virtual host ${percentDecoded(url.pathname.slice(1)) || '/'}`;
 }

@@ -4,26 +4,26 @@ import type { Ending, Executor, OutputPart, PartWanted, ResumedRun, Task } from 
 import { Tail } from '../tail.ts';
 
 export interface RemoteWorkOptions {
-  /** Does the work, on a thread that may end before it. */
+  /** Runs the client, on a thread that may end before the remote work does. */
   readonly clients: Executor;
-  /** Ends what an attempt has left behind elsewhere. */
+  /** Removes the remote resources of an attempt. */
   readonly remove: (task: Task) => Promise<void>;
-  /** Ends what earlier lives of this node have left behind. Default: later attempts do. */
+  /** Removes the remote resources left by earlier boots of this node. By default, later attempts do that. */
   readonly removeOld?: () => Promise<void>;
-  /** The work goes on while the node is away, and can be followed again. Default: it ends with the node. */
+  /** The work continues while the node is down and can be resumed. By default it ends with the node. */
   readonly livesElsewhere?: boolean;
 }
 
-/** Behind the id of an attempt: its client is to remove what that has left behind, and nothing else. */
+/** Suffix on an execution ID that tells the client only to remove that attempt's remote resources. */
 export const REMOVAL = '-removal';
 
-/** By the client itself, on another thread. */
+/** Removes remote resources by calling the client again, on another thread. */
 export function removeByClient(clients: Executor): RemoteWorkOptions['remove'] {
   return (task) =>
     new Promise((resolve) => clients.start({ ...task, execution: `${task.execution}${REMOVAL}` }, () => resolve()));
 }
 
-/** What does not answer in this time stays behind until the next start. */
+/** Timeout for removal. Anything that remains is left until the node's next start. */
 export const REMOVE_MS = 15_000;
 const CLOCK = new SystemClock();
 
@@ -32,18 +32,18 @@ interface Running {
   readonly ended: (ending: Ending) => void;
 }
 
-/** Ended this way, a client has said nothing of the work. */
+/** Endings caused by a client failure, which reveal nothing about the remote work. */
 const CLIENT_FAULTS = new Set(['run host died', 'run host replaced', 'thread failed']);
 const FOLLOWS_MAX = 3;
 
-/** For work that goes on elsewhere when its client is gone: no attempt has ended before its work has. */
+/** An executor for remote work that outlives its client. An attempt does not end until the work itself has. */
 export class RemoteWorkExecutor implements Executor {
   readonly livesElsewhere: boolean;
   readonly #options: RemoteWorkOptions;
   readonly #running = new Map<string, Running>();
-  /** Ended by itself, and to be found by the next start until the result is on the node's disk. */
+  /** Finished work whose remote resources are kept until the node has persisted the result. */
   readonly #unstored = new Map<string, Task>();
-  /** The node is about to stop, and lets the work go on. */
+  /** The node is stopping and leaves the remote work running. */
   #isLeaving = false;
 
   constructor(options: RemoteWorkOptions) {
@@ -56,7 +56,7 @@ export class RemoteWorkExecutor implements Executor {
     this.#call(this.livesElsewhere ? { ...task, livesElsewhere: true } : task, CLOCK.now(), FOLLOWS_MAX);
   }
 
-  /** While the node leaves, the next attempt goes on with the work. */
+  /** During shutdown, the work keeps running and the next attempt takes it over. */
   cancel(execution: string, graceMs: number): void {
     if (!this.#isLeaving) return this.#options.clients.cancel(execution, graceMs);
     const tail = new Tail(Number.POSITIVE_INFINITY);
@@ -70,13 +70,13 @@ export class RemoteWorkExecutor implements Executor {
     else clients.read(wanted, answer);
   }
 
-  /** Nothing of it can be taken up again by itself. The start of the node does not wait for it. */
+  /** Resumes nothing itself. Cleans up in the background so that startup is not delayed. */
   async resume(): Promise<readonly ResumedRun[]> {
     this.#options.removeOld?.().catch(() => {});
     return [];
   }
 
-  /** Attempts that no other one follows wait for the next start of the node. */
+  /** Detaches the attempts that would not be retried, so that the node's next boot resumes them. */
   leave(): readonly string[] {
     if (!this.livesElsewhere) return [];
     this.#isLeaving = true;
@@ -89,7 +89,7 @@ export class RemoteWorkExecutor implements Executor {
     for (const execution of executions) {
       const task = this.#unstored.get(execution);
       this.#unstored.delete(execution);
-      // The next attempt finds a Job that stays behind, and Kubernetes deletes one that has ended.
+      // If removal fails, the next attempt finds the Job, or Kubernetes deletes it once it has finished.
       if (task !== undefined) this.#options.remove(task).catch(() => {});
     }
   }
@@ -102,11 +102,11 @@ export class RemoteWorkExecutor implements Executor {
   #call(task: Task, begunAtMs: number, follows: number): void {
     const { execution } = task;
     this.#options.clients.start(task, (ending) => {
-      // Left to the next start of the node.
+      // Detached: the node's next boot resumes it.
       if (!this.#running.has(execution)) return;
       if (this.livesElsewhere && !this.#isLeaving && follows > 0 && CLIENT_FAULTS.has(ending.reason))
         return this.#call({ begunAtMs, ...task }, begunAtMs, follows - 1);
-      // With an exit code the work has ended by itself, but for a client that was ended for its memory.
+      // An exit code means that the work exited by itself, unless the client was killed for using too much memory.
       const hasEnded = ending.exitCode !== null && ending.reason !== MEMORY_STOP.reason;
       const isOver = ending.outcome === 'succeeded' || hasEnded;
       if (isOver && this.livesElsewhere) this.#unstored.set(execution, task);
@@ -121,7 +121,7 @@ export class RemoteWorkExecutor implements Executor {
     running?.ended(ending);
   }
 
-  /** Resolves in time in any case: the next start finds what could not be removed. */
+  /** Always resolves within `REMOVE_MS`. The next boot finds anything that could not be removed. */
   #remove(task: Task): Promise<void> {
     return new Promise((resolve) => {
       const timer = CLOCK.after(REMOVE_MS, resolve);

@@ -1,9 +1,9 @@
-/** How work ends that reports in a file, as shell jobs do. */
+/** Applies a report file, as written by shell jobs, to the outcome of remote work. */
 import { AttemptFailure } from '../attempt-failure.ts';
 import { readReport, reportedEnd } from '../report-text.ts';
 import { WrittenResult } from '../result-limits.ts';
 
-/** Gives the result. Throws the `failure`, if there is one, with what the report says of it. */
+/** Returns the reported result, or throws `failure` amended with the reported error and retry delay. */
 export function endAsReported(
   text: string,
   failure: AttemptFailure | undefined,

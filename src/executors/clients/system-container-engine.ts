@@ -1,4 +1,4 @@
-/** Docker's API, which Podman has too: plain HTTP, mostly over a socket of the machine. */
+/** A client for the Docker API, which Podman also implements: plain HTTP, usually over a Unix socket. */
 import { existsSync, readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { request as requestHttps } from 'node:https';
@@ -11,13 +11,13 @@ import { AttemptFailure } from '../attempt-failure.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Where the engine listens: a socket of the machine, or a host. */
+/** A Unix socket or a TCP address. */
 export interface EngineAddress {
   readonly text: string;
   readonly socketPath?: string;
   readonly host?: string;
   readonly port?: number;
-  /** A folder with `ca.pem`, `cert.pem` and `key.pem`; absent: no TLS. */
+  /** A directory with `ca.pem`, `cert.pem` and `key.pem`. Absent without TLS. */
   readonly certificates?: string;
 }
 
@@ -26,12 +26,15 @@ export interface EngineAnswer {
   readonly body: string;
 }
 
-/** The newest one whose changes this code was held against: https://docs.docker.com/reference/api/engine/version-history/ */
+/**
+ * The latest API version that this code was checked against:
+ * https://docs.docker.com/reference/api/engine/version-history/
+ */
 const API_MINOR = 55;
-/** Of what the engine answers; a list of containers with their labels is far smaller. */
+/** Maximum response size. A container list with labels is far smaller. */
 const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
 
-/** As `docker` finds it, then Podman's. Undefined: there is none. */
+/** Finds the engine as `docker` does, then tries Podman's sockets. Returns undefined if there is none. */
 export function findEngine(
   environment: Environment,
   isThere: (path: string) => boolean = existsSync,
@@ -66,10 +69,10 @@ function readAddress(text: string, certificates: string | undefined): EngineAddr
   };
 }
 
-/** The engine does not answer, which says nothing of its containers. */
+/** The engine is unreachable. Its containers may still be running. */
 export class NoEngine extends AttemptFailure {}
 
-/** The engine's reason for a refusal. */
+/** Extracts the message from an error response. */
 export function messageIn(body: string): string | undefined {
   const message = /"message":\s*("(?:[^"\\]|\\.)*")/.exec(body)?.[1];
   return message === undefined ? undefined : String(JSON.parse(message));
@@ -95,7 +98,9 @@ export class ContainerEngine {
     throw new AttemptFailure('no container engine', `container: ${text}`);
   }
 
-  /** Throws a `NoEngine` if the engine does not answer. `body` becomes JSON; a `Buffer` is sent as a tar archive. */
+  /**
+   * Throws `NoEngine` if the engine is unreachable. `body` is sent as JSON, or as a tar archive if it is a `Buffer`.
+   */
   async ask(method: string, path: string, body?: unknown): Promise<EngineAnswer> {
     const response = await this.open(method, path, body);
     const chunks: Buffer[] = [];
@@ -111,7 +116,7 @@ export class ContainerEngine {
     return { status: response.statusCode ?? 0, body: Buffer.concat(chunks).toString() };
   }
 
-  /** Throws a `NoEngine` if the answer breaks off. */
+  /** Throws `NoEngine` if the response is cut off. */
   async *lines(answer: IncomingMessage): AsyncGenerator<string> {
     try {
       yield* createInterface({ input: answer });
@@ -120,7 +125,7 @@ export class ContainerEngine {
     }
   }
 
-  /** Resolves when the answer begins. */
+  /** Resolves when the response headers arrive. */
   async open(
     method: string,
     path: string,
@@ -131,7 +136,7 @@ export class ContainerEngine {
     return this.#send(method, `${this.#version}${path}`, body, headers);
   }
 
-  /** Paths without a version are deprecated, and a version that the engine does not know is refused. */
+  /** Negotiates the API version: unversioned paths are deprecated, and the engine rejects unknown versions. */
   async #findVersion(): Promise<string> {
     const response = await this.#send('GET', '/_ping', undefined, {});
     response.resume();
@@ -164,14 +169,14 @@ export class ContainerEngine {
         },
         resolve,
       );
-      // An engine says nothing while a container works.
+      // The connection is idle while a container runs.
       sent.setSocketKeepAlive(true, PROBE_MS);
       sent.on('error', (error) => reject(this.#failure(error)));
       sent.end(payload);
     });
   }
 
-  /** Ends and removes all containers that have these labels and are meant. */
+  /** Kills and removes all containers that have these labels and match the predicate. */
   async removeAll(
     labels: Readonly<Record<string, string>>,
     isMeant: (labels: Readonly<Record<string, string>>) => boolean = () => true,

@@ -19,7 +19,7 @@ export async function provideImage(
   const image = given.trim();
   if (pull === 'never') return;
   if (pull === 'missing' && (await engine.ask('GET', `/images/${image}/json`)).status === 200) return;
-  // Without a version the engine pulls all.
+  // Without a tag, the engine would pull all tags.
   const name = /[:@][^/]*$/.test(image) ? image : `${image}:latest`;
   const credentials = credentialsFor(image, file, environment);
   const headers = credentials === undefined ? {} : { 'x-registry-auth': credentials };
@@ -27,13 +27,13 @@ export async function provideImage(
   const answer = await engine.open('POST', path, undefined, headers);
   const isPulling = answer.statusCode === 200;
   let fault = isPulling ? undefined : `status ${answer.statusCode}`;
-  // Each line is JSON. A pull that fails under way says so in one of them.
+  // The response is JSON lines. A pull that fails midway reports the error in one of them.
   for await (const line of engine.lines(answer)) fault = (isPulling ? faultIn(line) : messageIn(line)) ?? fault;
   if (fault !== undefined) throw new AttemptFailure('no image', `container: ${image}: ${fault}`);
   log(`pulled ${image}`);
 }
 
-/** Earlier engines have the text in `error` as well, later ones do not. */
+/** Older engines also put the message in `error`; newer ones do not. */
 function faultIn(line: string): string | undefined {
   if (!line.includes('"error')) return undefined;
   const { errorDetail, error } = JSON.parse(line) as { errorDetail?: { readonly message?: string }; error?: string };

@@ -1,26 +1,26 @@
-/** The report of a container. The engine gives files of containers as tar archives, also after their end. */
+/** Reads a container's report file. The engine serves files as tar archives, even after the container has exited. */
 import { readReport, reportedProgress } from '../report-text.ts';
 import type { ClientContext } from './client-call.worker.ts';
 import type { ContainerEngine } from './system-container-engine.ts';
 
 const LOOK_MS = 5_000;
-/** Of the container. */
+/** Inside the container. */
 export const REPORT_DIRECTORY = '/tmp';
 export const BLOCK_BYTES = 512;
 
-/** Its name is that of the attempt, since several containers may have one volume there. */
+/** Named after the execution, because several containers may share a volume there. */
 export function reportPath(execution: string): string {
   return `${REPORT_DIRECTORY}/carillon-${execution}`;
 }
 
-/** '': there is none, or the container had it in memory only. */
+/** Returns an empty string if there is no report or it was on an in-memory file system. */
 export async function reportIn(engine: ContainerEngine, id: string, execution: string): Promise<string> {
   const path = encodeURIComponent(reportPath(execution));
   const { status, body } = await engine.ask('GET', `/containers/${id}/archive?path=${path}`);
   return status === 200 ? firstFile(Buffer.from(body)) : '';
 }
 
-/** Tells the progress until it is ended. */
+/** Polls the report for progress until `end` is called. */
 export function followProgress(
   engine: ContainerEngine,
   id: string,
@@ -28,14 +28,14 @@ export function followProgress(
 ): { readonly end: () => void } {
   let isLooking = false;
   const look = async (): Promise<void> => {
-    // The engine may be slow.
+    // Do not overlap requests to a slow engine.
     if (isLooking) return;
     isLooking = true;
     try {
       const found = reportedProgress(readReport(await reportIn(engine, id, execution)));
       if (found !== null) progress(found.percent, found.text);
     } catch {
-      // The engine may be away, which the wait for the end tells.
+      // If the engine is unreachable, the wait for the container reports that.
     } finally {
       isLooking = false;
     }
@@ -44,7 +44,10 @@ export function followProgress(
   return { end: () => clearInterval(timer) };
 }
 
-/** Blocks before it may have more of its attributes: https://pubs.opengroup.org/onlinepubs/9699919799/utilities/pax.html */
+/**
+ * Returns the first regular file, skipping extended headers:
+ * https://pubs.opengroup.org/onlinepubs/9699919799/utilities/pax.html
+ */
 export function firstFile(archive: Buffer): string {
   for (let at = 0; at + BLOCK_BYTES <= archive.length; ) {
     const size = Number.parseInt(archive.toString('latin1', at + 124, at + 136), 8) || 0;

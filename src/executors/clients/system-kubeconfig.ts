@@ -1,4 +1,4 @@
-/** Finds the cluster and the credentials for it, as `kubectl` does. */
+/** Finds the cluster and its credentials as `kubectl` does. */
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
@@ -6,10 +6,10 @@ import { KubeConfig } from '@kubernetes/client-node';
 import { messageOf } from '../../base/errors.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
 
-/** In each pod that has a service account. */
+/** Present in every pod that has a service account. */
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount/token';
 
-/** Throws an `AttemptFailure` if nothing says where the cluster is: the library would try a port of this machine. */
+/** Throws an `AttemptFailure` if no cluster is configured; the library would fall back to localhost. */
 export function findCluster({ kubeconfig, context }: { readonly kubeconfig: string; readonly context: string }): {
   readonly config: KubeConfig;
   readonly server: URL;
@@ -34,7 +34,7 @@ function ofThisPod(): KubeConfig {
   return config;
 }
 
-/** The first file that has a name, or a current context, counts. */
+/** Merges kubeconfig files. The first one to define a name or the current context wins. */
 function merged(files: readonly string[]): KubeConfig {
   const all = files.map((file) => {
     const config = new KubeConfig();

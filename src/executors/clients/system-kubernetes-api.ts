@@ -10,12 +10,12 @@ import { retryAfterMs } from '../../base/system-retry-after.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
 import { findCluster } from './system-kubeconfig.ts';
 
-/** Limit for each answer. Logs and watches have none: they last as long as the work. */
+/** Request timeout. Logs and watches have none, because they last as long as the work. */
 const ANSWER_MS = 30_000;
 const AGAIN_MS = 1_000;
 const AGAIN_MS_MAX = 60_000;
 
-/** The answer of the cluster to what it does not do, with its status. */
+/** The API server rejected the request with this status. */
 export class Refusal extends AttemptFailure {
   readonly status: number;
 
@@ -25,11 +25,11 @@ export class Refusal extends AttemptFailure {
   }
 }
 
-/** The cluster cannot answer now, which says nothing of the Job. */
+/** The API server is temporarily unavailable. The Job's state is unknown. */
 export class NoAnswer extends AttemptFailure {
-  /** The cluster's `Retry-After`. */
+  /** Retry delay, from `Retry-After` if present. */
   readonly againMs: number;
-  /** The cluster itself has answered, so something listens at its address. */
+  /** True if the server sent a response, so the address is valid. */
   readonly isThere: boolean;
 
   constructor(reason: string, message: string, againMs: number | null = null) {
@@ -39,7 +39,9 @@ export class NoAnswer extends AttemptFailure {
   }
 }
 
-/** Asks again while the cluster cannot answer, until the signal. `isPassing`: whether it may answer later. */
+/**
+ * Retries while the API server is unavailable, until `signal` aborts. `isPassing` decides if a failure is transient.
+ */
 export async function insist<Answer>(
   signal: AbortSignal,
   ask: () => Promise<Answer>,
@@ -55,12 +57,12 @@ export async function insist<Answer>(
   }
 }
 
-/** The few calls that a Job takes, with the credentials of a kubeconfig or of the node's pod. */
+/** A minimal Kubernetes client that uses the credentials of a kubeconfig or of the node's pod. */
 export class KubernetesApi {
   readonly #config: KubeConfig;
   readonly #server: URL;
 
-  /** Throws an `AttemptFailure` if nothing says where the cluster is. */
+  /** Throws an `AttemptFailure` if no cluster is configured. */
   constructor(options: Parameters<typeof findCluster>[0]) {
     const { config, server } = findCluster(options);
     this.#config = config;
@@ -71,14 +73,14 @@ export class KubernetesApi {
     return this.#config.getContextObject(this.#config.getCurrentContext())?.namespace ?? 'default';
   }
 
-  /** Undefined: there is none. Throws an `AttemptFailure` for all other refusals. */
+  /** Returns undefined if the object does not exist. Throws an `AttemptFailure` for other errors. */
   async ask<Answer>(method: string, path: string, body?: unknown): Promise<Answer | undefined> {
     let answer = '';
     for await (const text of this.#open(method, path, body, AbortSignal.timeout(ANSWER_MS))) answer += text;
     return answer === '' ? undefined : (JSON.parse(answer) as Answer);
   }
 
-  /** An answer that may take as long as the work, as it comes. Empty: there is none. */
+  /** Streams a long-running response. The stream is empty if the object does not exist. */
   read(path: string, signal: AbortSignal): AsyncIterable<string> {
     return this.#open('GET', path, undefined, signal);
   }
@@ -100,7 +102,7 @@ export class KubernetesApi {
     }
   }
 
-  /** Resolves when the answer begins. */
+  /** Resolves when the response headers arrive. */
   async #send(method: string, path: string, body: unknown, signal: AbortSignal): Promise<IncomingMessage> {
     const payload = body === undefined ? '' : JSON.stringify(body);
     const options: RequestOptions = {
@@ -120,7 +122,7 @@ export class KubernetesApi {
   }
 }
 
-/** Kubernetes gives whole seconds. */
+/** Kubernetes sends whole seconds. */
 function againMsOf(header: string | undefined): number {
   return Math.min(AGAIN_MS_MAX, Math.max(AGAIN_MS, retryAfterMs(header, Date.now()) ?? 0));
 }

@@ -1,8 +1,8 @@
 /**
- * Follows a Job to its end, and the logs of its pods, whatever breaks off on the way.
+ * Follows a Job and its pods' logs until it finishes, recovering from dropped connections.
  *
- *   watches of the Job and its pods ─► has it ended? ─► the rest of the logs ─► how
- *                                          └ no: what holds it up? ─► output; reason, if it never begins
+ *  watch the Job and its pods ─► finished? ─► remaining logs ─► outcome
+ *                                    └ no: what is blocking it? ─► output; the reason, if it never starts
  */
 import { AttemptFailure } from '../attempt-failure.ts';
 import type { ClientContext } from './client-call.worker.ts';
@@ -15,14 +15,14 @@ import { WatchedObjects } from './system-kubernetes-watch.ts';
 import { isDoneWithin } from './unless-ended.ts';
 
 export interface FollowLimits {
-  /** How long the end of a log may take once the Job has ended. */
+  /** How long to wait for the rest of a log after the Job has finished. */
   readonly logEndMs: number;
-  /** How long Kubernetes may try in vain to begin the work in a pod that has its place. */
+  /** How long a scheduled pod may keep failing to start the work. */
   readonly beginMs: number;
 }
 
 const LIMITS: FollowLimits = { logEndMs: 10_000, beginMs: 300_000 };
-/** Logs that have broken off are read on so much later, if nothing changes before. */
+/** Interrupted logs are resumed after this delay, or sooner if something changes. */
 const LOOK_MS = 1_000;
 
 export interface JobPlace {
@@ -32,7 +32,7 @@ export interface JobPlace {
 
 type Followed = Pick<ClientContext, 'write' | 'signal'>;
 
-/** Gives the result of the Job, or throws an `AttemptFailure` if it does not succeed. */
+/** Returns the Job's result, or throws an `AttemptFailure` if it does not succeed. */
 export async function follow(
   api: KubernetesApi,
   { namespace, name }: JobPlace,
@@ -58,7 +58,7 @@ export async function follow(
       if (signal.aborted && obstacles.last !== '') throw new AttemptFailure(obstacles.last, '', null, 'held');
       const job = jobs.all.at(-1);
       const hasEnded = endOf(job, pods.all, jobs.isGone) !== undefined;
-      // The pods of a Job that has ended have all begun.
+      // Once the Job has finished, a fresh list is sure to include all its pods.
       if (hasEnded) await insist(signal, () => pods.list());
       const reads = logs.read(pods.all, job === undefined ? '' : workOf(job));
       const end = endOf(job, pods.all, jobs.isGone);
@@ -76,7 +76,7 @@ export async function follow(
   }
 }
 
-/** Undefined: the Job has succeeded. */
+/** Returns undefined if the Job succeeded. */
 function failureOf({ outcome, reason, exitCode }: JobEnd, signal: AbortSignal): AttemptFailure | undefined {
   if (outcome === 'succeeded') return undefined;
   if (signal.aborted) return new AttemptFailure('stopped');
@@ -84,7 +84,7 @@ function failureOf({ outcome, reason, exitCode }: JobEnd, signal: AbortSignal): 
   return new AttemptFailure(reason, text, exitCode, outcome);
 }
 
-/** The logs of the work, and of what has failed beside it or before it. */
+/** Streams the logs of the main container and of failed init and sidecar containers. */
 class PodLogs {
   readonly #open: (pod: string, container: string, after: string) => AsyncIterable<string>;
   readonly #write: (text: string) => void;
@@ -100,7 +100,7 @@ class PodLogs {
     this.#signal = signal;
   }
 
-  /** To be called now and then. Resolves when those that are to be had now are read. */
+  /** Call periodically. Resolves when the currently available logs have been read. */
   async read(pods: readonly Pod[], work: string): Promise<void> {
     const reads = pods.flatMap(({ metadata, status: { initContainerStatuses = [], containerStatuses = [] } = {} }) =>
       [...initContainerStatuses, ...containerStatuses]
@@ -119,7 +119,7 @@ class PodLogs {
   }
 }
 
-/** Rings once for all that has changed since somebody listened. */
+/** Coalesces change notifications into a single wake-up. */
 class Bell {
   #hasRung = false;
   #wake = (): void => {};
@@ -129,7 +129,7 @@ class Bell {
     this.#wake();
   };
 
-  /** Resolves after this time in any case. */
+  /** Resolves on the next notification, or after `ms`. */
   async rung(ms: number): Promise<void> {
     let timer: NodeJS.Timeout | undefined;
     await new Promise<void>((resolve) => {

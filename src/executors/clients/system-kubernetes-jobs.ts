@@ -13,10 +13,10 @@ import { endOf, isOpen, type Job, type List, type Named, type Pod } from './kube
 import { insist, type KubernetesApi, Refusal } from './system-kubernetes-api.ts';
 
 const LOOK_MS = 1_000;
-/** For the pods of an earlier attempt: those of a dead machine may never go. */
+/** How long to wait for an earlier attempt's pods to disappear. Those on a dead machine may never do so. */
 const GONE_MS = 600_000;
 
-/** The Jobs of one target of a run: that of this attempt, and those of earlier ones. */
+/** Manages the Jobs of this and earlier attempts for one target of a run. */
 export class AttemptJobs {
   readonly #api: KubernetesApi;
   readonly #context: JobContext & Pick<ClientContext, 'signal' | 'write'>;
@@ -31,7 +31,7 @@ export class AttemptJobs {
     this.#pods = `/api/v1/${space}/pods`;
   }
 
-  /** The Job that an earlier start of the node has begun for this attempt. Throws an `AttemptFailure` if it is gone. */
+  /** Returns the Job that an earlier boot created for this attempt. Throws an `AttemptFailure` if it is gone. */
   async begun(): Promise<string> {
     const found = await insist(this.#context.signal, () => this.#list<Job>(this.#jobs));
     const name = found.at(-1)?.metadata.name;
@@ -41,14 +41,14 @@ export class AttemptJobs {
   }
 
   /**
-   * A Job of an earlier attempt that does what this one is to do, or has done it: its node was lost. Undefined: nothing is left of earlier
-   * attempts, and nothing of them works any more.
+   * Returns an equivalent running or successful Job from an earlier attempt whose node was lost. Otherwise deletes the
+   * earlier Jobs, waits until their pods have stopped, and returns undefined.
    */
   async takenOver(options: KubernetesOptions): Promise<string | undefined> {
     const { signal, write } = this.#context;
     const untilMs = performance.now() + GONE_MS;
     for (let isFirst = true; ; isFirst = false) {
-      // An address where nobody listens is a mistake in the job or on the node.
+      // If the very first request cannot connect, the address is misconfigured, so do not retry.
       const jobs = await insist(
         signal,
         () => this.#list<Job>(this.#jobs),
@@ -67,23 +67,23 @@ export class AttemptJobs {
     }
   }
 
-  /** Gives its name. */
+  /** Returns the Job's name. */
   async create(manifest: JobManifest): Promise<string> {
     const { signal } = this.#context;
     if (signal.aborted) throw new AttemptFailure('stopped');
     await insist(signal, () => this.#api.ask('POST', this.#jobs, manifest)).catch((error: unknown) => {
-      // An earlier request has made it, and its answer was lost.
+      // 409: an earlier request created the Job, but its response was lost.
       if (!(error instanceof Refusal) || error.status !== 409) throw error;
     });
     return manifest.metadata.name;
   }
 
-  /** Its pods get TERM, and the Job goes when they are gone. */
+  /** The pods get TERM, and the Job disappears once they are gone. */
   async remove(name: string): Promise<void> {
     await this.#api.ask('DELETE', `${this.#jobs}/${name}?propagationPolicy=Foreground`);
   }
 
-  /** Until nothing works any more, or the signal. */
+  /** Deletes the Jobs and waits until no pod is active, or until `signal` aborts. */
   async removeAll(signal: AbortSignal): Promise<void> {
     while (!(await insist(signal, async () => this.#areGone(await this.#list<Job>(this.#jobs))))) {
       await pause(LOOK_MS, undefined, { signal });
@@ -104,7 +104,7 @@ export class AttemptJobs {
   }
 }
 
-/** The Job works, or has succeeded. */
+/** True if the Job is running or has succeeded. */
 function isOfUse(job: Job): boolean {
   const end = endOf(job, [], false);
   return job.metadata.deletionTimestamp === undefined && (end === undefined || end.outcome === 'succeeded');

@@ -11,9 +11,9 @@ import {
 } from './kubernetes-status.ts';
 import type { KubernetesApi } from './system-kubernetes-api.ts';
 
-/** Each look at events is a question to the cluster. */
+/** Interval between event queries, each of which is an API request. */
 const EVENTS_MS = 3_000;
-/** Words of Kubernetes may change with each look. */
+/** Limit on distinct notices, because the message may change with every poll. */
 const TOLD_MAX = 20;
 
 interface Event extends Named {
@@ -23,14 +23,14 @@ interface Event extends Named {
   readonly eventTime?: string | null;
 }
 
-/** Tells in the output what keeps a Job from its work. */
+/** Reports in the output what is blocking a Job. */
 export class Obstacles {
   readonly #api: KubernetesApi;
   readonly #events: string;
   readonly #write: (text: string) => void;
   readonly #beginMs: number;
   readonly #told = new Set<string>();
-  /** The reason why the Job waits now; '': none is known. */
+  /** Why the Job is currently waiting; empty if unknown. */
   last = '';
   #heldSinceMs: number | null = null;
   #eventsAtMs = performance.now();
@@ -43,7 +43,7 @@ export class Obstacles {
     this.#beginMs = beginMs;
   }
 
-  /** To be called now and then. Throws an `AttemptFailure` if the work will not begin. */
+  /** Call periodically. Throws an `AttemptFailure` if the work will not start. */
   async look(job: Job | undefined, pods: readonly Pod[]): Promise<void> {
     const obstacle = obstacleOf(job, pods);
     const text = obstacle?.text ?? (await this.#warningOf(job, pods));
@@ -58,7 +58,7 @@ export class Obstacles {
     this.#write(`carillon: the Job waits: ${text}\n`);
   }
 
-  /** A full quota, or a volume that is missing: only events tell of these. '' where nothing is known, for lack of a right, say. */
+  /** Returns the latest warning event, the only sign of a full quota or missing volume. Empty if none is readable. */
   async #warningOf(job: Job | undefined, pods: readonly Pod[]): Promise<string> {
     const containers = pods.flatMap(({ status }) => status?.containerStatuses ?? []);
     if (job === undefined || containers.some((one) => one.name === workOf(job) && hasBegun(one))) return '';

@@ -4,7 +4,7 @@ import { insist, type KubernetesApi, NoAnswer, Refusal } from './system-kubernet
 
 /** The server ends each watch after this time. */
 const WATCH_SECONDS = 300;
-/** Between two lists: where the service account may not watch, they are all there is. */
+/** Pause between lists, which serve as polling if the service account may not watch. */
 const LIST_MS = 1_000;
 
 interface Change<Item> {
@@ -12,7 +12,7 @@ interface Change<Item> {
   readonly object: Item;
 }
 
-/** Objects of the cluster as they were last seen, with those that are gone since. */
+/** Caches the last known state of Kubernetes objects, including deleted ones. */
 export class WatchedObjects<Item extends Named> {
   readonly #api: KubernetesApi;
   readonly #path: string;
@@ -20,21 +20,21 @@ export class WatchedObjects<Item extends Named> {
   readonly #known = new Map<string, { readonly item: Item; readonly isGone: boolean }>();
   #isListed = false;
 
-  /** `path`: of a list, with a selector. */
+  /** `path` is a list path with a selector. */
   constructor(api: KubernetesApi, path: string, changed: () => void) {
     this.#api = api;
     this.#path = path;
     this.#changed = changed;
   }
 
-  /** Until the signal. Throws an `AttemptFailure` if the cluster refuses to answer. */
+  /** Watches until `signal` aborts. Throws an `AttemptFailure` if listing is rejected. */
   async follow(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const version = await insist(signal, () => this.list());
       try {
         await this.#watch(version, signal);
       } catch (error) {
-        // The watch has broken off, its version is too old (410), or the service account has no right to it: the list says the same.
+        // The watch was cut off, has expired (410) or is forbidden. The next list catches up.
         if (error instanceof NoAnswer) await pause(error.againMs, undefined, { signal }).catch(() => {});
         else if (!(error instanceof Refusal)) throw error;
       }
@@ -42,7 +42,7 @@ export class WatchedObjects<Item extends Named> {
     }
   }
 
-  /** Looks at once. Gives the version of the list. */
+  /** Refreshes the cache now and returns the list's resource version. */
   async list(): Promise<string> {
     const list = await this.#api.ask<List<Item>>('GET', this.#path);
     const items = list?.items ?? [];
@@ -57,7 +57,7 @@ export class WatchedObjects<Item extends Named> {
     return [...this.#known.values()].map(({ item }) => item);
   }
 
-  /** False until the first list has come. */
+  /** False until the first list has arrived. */
   get isGone(): boolean {
     return this.#isListed && [...this.#known.values()].every(({ isGone }) => isGone);
   }
@@ -72,7 +72,7 @@ export class WatchedObjects<Item extends Named> {
     }
   }
 
-  /** False: the watch is of no more use. */
+  /** Returns false if the watch has failed. */
   #take({ type, object }: Change<Item>): boolean {
     if (type === 'ERROR') return false;
     this.#known.set(object.metadata.uid, { item: object, isGone: type === 'DELETED' });

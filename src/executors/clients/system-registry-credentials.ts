@@ -13,8 +13,8 @@ interface Login {
 }
 
 /**
- * What `docker login` has stored for the registry of an image, as the engine wants it; undefined: nothing. A file that the job
- * names must be there.
+ * Returns the `docker login` credentials for an image's registry, encoded for the engine, or undefined if there are
+ * none. A file that the job specifies must exist.
  */
 export function credentialsFor(
   image: string,
@@ -40,7 +40,7 @@ export function credentialsFor(
   return Buffer.from(JSON.stringify({ ...given, serveraddress: registry })).toString('base64url');
 }
 
-/** The first part of the name, if it looks like a host. */
+/** Returns the first component of the image name if it looks like a host, otherwise Docker Hub. */
 function registryOf(image: string): string {
   const [first = '', ...others] = image.split('/');
   const isHost = others.length > 0 && /[.:]|^localhost$/.test(first);

@@ -1,4 +1,4 @@
-/** As `work`; rejects as soon as the attempt is to end, and gives `drop` what comes of the work after that. */
+/** Settles like `work`, but rejects as soon as `signal` aborts. A result that arrives later is passed to `drop`. */
 export function unlessEnded<Value>(
   signal: AbortSignal,
   work: Promise<Value>,
@@ -15,7 +15,7 @@ export function unlessEnded<Value>(
   });
 }
 
-/** Waits for `work`, for `ms` at most and not beyond the end of the attempt. False: it was not done by then, or it failed. */
+/** Waits for `work` until `ms` have passed or `signal` aborts. Returns true only if it succeeded in time. */
 export function isDoneWithin(ms: number, signal: AbortSignal, work: Promise<unknown>): Promise<boolean> {
   // Node 20 can lose the timer of a signal that only `AbortSignal.any` refers to.
   const inTime = unlessEnded(AbortSignal.timeout(ms), work, () => {});
@@ -28,8 +28,8 @@ export function isDoneWithin(ms: number, signal: AbortSignal, work: Promise<unkn
 const CLOSE_MS = 1_000;
 
 /**
- * Waits until a connection is closed, but for a second at most, and not at all once the attempt is to end. A server that is slow to
- * close would else turn a message that it has confirmed into an attempt that took too long.
+ * Waits up to a second for a connection to close, or not at all after an abort. Otherwise a server that is slow to
+ * close could turn a confirmed message into a timeout.
  */
 export async function closedSoon(signal: AbortSignal, closed: Promise<unknown>): Promise<void> {
   await isDoneWithin(CLOSE_MS, signal, closed);

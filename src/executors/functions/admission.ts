@@ -1,7 +1,7 @@
 /**
- * How many calls are handed to threads. Waking a thread costs more than a short call, and the machine works on no more
- * calls at a time than it has cores; so only so many may be *young*. One that has run for longer is young no more and
- * waits for something, or is hard work: then the next may start beside it, up to `runningMax`.
+ * Admission control for function calls. Waking a thread costs more than a short call, and only one call per core can
+ * make progress, so the number of recently started (*young*) calls is limited. A call that runs longer is waiting or
+ * doing heavy work, so others may then start alongside it, up to `runningMax`.
  */
 
 export interface AdmissionOptions {
@@ -23,17 +23,17 @@ export class Admission<Call> {
     return this.#running.size;
   }
 
-  /** Some wait for nothing but the young to grow older. */
+  /** True if calls are waiting only because of `youngMax`. */
   get isHeldByYoung(): boolean {
     return this.#waiting.size > 0 && this.#running.size < this.#options.runningMax;
   }
 
-  /** At the end of the line; `take` says when it may start. */
+  /** Enqueues a call. */
   add(call: Call): void {
     this.#waiting.add(call);
   }
 
-  /** The next that may start now. */
+  /** Returns the next call that may start now. */
   take(): Call | undefined {
     const { runningMax, youngMax } = this.#options;
     if (this.#running.size >= runningMax || this.#young.size >= youngMax) return undefined;
@@ -45,12 +45,12 @@ export class Admission<Call> {
     return call;
   }
 
-  /** All that run have run for a while. */
+  /** Stops counting the running calls as young. */
   age(): void {
     this.#young = new Set();
   }
 
-  /** It is over, or no longer wanted. */
+  /** Removes a finished or cancelled call. */
   remove(call: Call): void {
     this.#waiting.delete(call);
     this.#young.delete(call);

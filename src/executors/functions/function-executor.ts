@@ -9,31 +9,31 @@ import { environmentForChildren } from '../hosts/system-environment.ts';
 import { RunHost, type UserWorkOptions } from '../hosts/system-run-host.ts';
 
 export interface FunctionExecutorOptions extends UserWorkOptions {
-  /** For messages. Default: `function host`. */
+  /** Name for log messages. Default: `function host`. */
   readonly name?: string;
-  /** The function of a task; a text says why it cannot be called. Default: as the options of a `function` job say. */
+  /** Converts a task to a call, or returns an error message. Default: read the options of a `function` job. */
   readonly callOf?: (task: Task) => FunctionCall | string;
-  /** Modules lie in here; '' for none: then every call fails with words. */
+  /** The directory that contains the modules. If empty, every call fails with an explanation. */
   readonly directory: string;
-  /** Calls at a time. Default: 16 for each core, as slots, as far as the memory of the host lets so many stand side by side. */
+  /** Maximum concurrent calls. Default: 16 per core, like slots, capped by the host's memory limit. */
   readonly threadsMax?: number;
-  /** Of one call that has no `mem_limit`. Default 256 MiB. */
+  /** Memory limit of a call without `mem_limit`. Default 256 MiB. */
   readonly callBytesMax?: number;
-  /** Of the host process. Default 768 MiB, or what its threads need. */
+  /** Memory limit of the host process. Default 768 MiB, or more if its threads need it. */
   readonly residentBytesMax?: number;
-  /** What a thread takes before its function does anything. Default: next to nothing. */
+  /** Baseline memory per thread. Default: negligible. */
   readonly threadBytes?: number;
 }
 
 const THREADS_PER_CORE = 16;
-/** A thread takes 8 MB before its function does anything. */
+/** An idle thread uses 8 MB. */
 const THREAD_BYTES = 12 * 1024 * 1024;
 const CALL_BYTES_MAX = 256 * 1024 * 1024;
 const RESIDENT_BYTES_MAX = 768 * 1024 * 1024;
-/** The host acts at its bound; the node only where that did not help. */
+/** The host enforces its own limit. The node kills it only at this multiple. */
 const REPLACE_FACTOR = 1.5;
 
-/** Calls JavaScript functions, on threads of a run host of its own. */
+/** Calls JavaScript functions on the threads of a dedicated run host. */
 export class FunctionExecutor extends RunHost<FunctionCall> {
   constructor(options: FunctionExecutorOptions) {
     const directory = options.directory === '' ? '' : resolve(options.directory);
@@ -49,7 +49,7 @@ export class FunctionExecutor extends RunHost<FunctionCall> {
       name: options.name ?? 'function host',
       entry: new URL('./function-host.worker.js', import.meta.url),
       args: [options.niceness ?? 0, directory, threadsMax, options.callBytesMax ?? CALL_BYTES_MAX, residentBytesMax],
-      // No heap limit here: a flag would hold for each thread as well, in place of the limit that it is given.
+      // No heap size flag here: it would override each thread's own limit.
       execArgv: [`--network-family-autoselection-attempt-timeout=${ADDRESS_MS}`],
       environment: {
         NODE_EXTRA_CA_CERTS: trustedFile(options.environment),
@@ -66,14 +66,14 @@ export class FunctionExecutor extends RunHost<FunctionCall> {
   }
 }
 
-/** A text says what is wrong with the job's options. */
+/** Returns an error message if the job's options are invalid. */
 export function functionCallOf(task: Task): FunctionCall | string {
   const read = readFunctionOptions(task.config);
   if (read.type === 'faults') return faultsText('function', read.faults, task.masked);
   return { ...callParts(task), ...read.options };
 }
 
-/** What each call has of its task. */
+/** The task fields that every call includes. */
 export function callParts(task: Task): Omit<FunctionCall, keyof FunctionOptions> {
   const { execution, run, job, attempt, fence, graceMs, outputBytesMax } = task;
   const { isTriedAgain, traceparent, masked, begunAtMs, livesElsewhere, parents } = task;

@@ -1,17 +1,17 @@
-/** What is known of a call when the process as a whole holds too much memory. */
+/** A call that may be responsible for the process exceeding its memory limit. */
 export interface MemorySuspect {
-  /** As its thread last said. */
+  /** As last reported by its thread. */
   readonly memoryBytes: number;
-  /** How long its thread has said nothing. */
+  /** Time since its thread last reported. */
   readonly silentMs: number;
 }
 
-/** A thread that has not beaten for so long is taken for busy, and what it said last for old. */
+/** A thread without a heartbeat for this long is considered busy, and its last report stale. */
 const SILENT_MS = 300;
 
 /**
- * Whose thread is ended first: the biggest, if it explains a good part of what is too much; else the biggest of those
- * that do not yield, since nobody knows what they hold by now; else the biggest after all.
+ * Chooses the thread to terminate: the largest if it accounts for the excess; otherwise the largest busy one, whose
+ * current usage is unknown; otherwise the largest overall.
  */
 export function findCulprit<Suspect extends MemorySuspect>(
   suspects: readonly Suspect[],

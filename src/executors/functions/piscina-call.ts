@@ -8,20 +8,20 @@ import type { Ending } from '../executor.ts';
 import { type FunctionCall, GAUGE, type ThreadResult } from '../hosts/host-protocol.ts';
 import { Tail } from '../tail.ts';
 
-/** A call may last longer than the 24 days of a timer of Node. */
+/** Supports timeouts beyond the 24-day limit of Node's timers. */
 const CLOCK = new SystemClock();
 
-/** One call in the functions' host: its output, its limits, and how to reach its thread. */
+/** One call in the function host: its output, its limits, and the channel to its thread. */
 export class RunningCall {
   readonly call: FunctionCall;
   readonly moduleUrl: string;
-  /** When it was given to the pool, `performance.now()`; null while it waits for its turn. */
+  /** `performance.now()` at submission to the pool; null while waiting for admission. */
   startedAtMs: number | null = null;
   readonly gauge = new SharedArrayBuffer(GAUGE.bytes);
   readonly #gauge = new Int32Array(this.gauge);
   readonly tail: Tail;
   readonly #mask: Mask;
-  /** Its `abort` ends the thread. Costs a fraction of an `AbortController`, and piscina takes both. */
+  /** Emitting `abort` terminates the thread. Piscina accepts this in place of the costlier `AbortController`. */
   readonly signal = new EventEmitter();
   #stop: Stop | null = null;
   #timers: Timer[] = [];
@@ -45,12 +45,12 @@ export class RunningCall {
     return Atomics.load(this.#gauge, GAUGE.memoryKib) * 1_024;
   }
 
-  /** Whether a thread has taken it. */
+  /** Whether a thread has picked up the call. */
   get hasBegun(): boolean {
     return Atomics.load(this.#gauge, GAUGE.beats) > 0;
   }
 
-  /** How long its thread has not yielded, as far as it was looked at. */
+  /** Time since the thread was last seen to yield. */
   silentMs(): number {
     const beats = Atomics.load(this.#gauge, GAUGE.beats);
     if (beats !== this.#lastBeats) {
@@ -60,7 +60,7 @@ export class RunningCall {
     return performance.now() - this.#lastBeatAtMs;
   }
 
-  /** It goes to the pool now, from where its time limit counts. */
+  /** Marks the call as submitted to the pool and starts its timeout. */
   start(): void {
     this.startedAtMs = performance.now();
     const { timeoutMs, graceMs, begunAtMs } = this.call;
@@ -69,7 +69,7 @@ export class RunningCall {
     this.#timers.push(CLOCK.after(leftMs, () => this.stop(timeLimitStop(timeoutMs), graceMs)));
   }
 
-  /** Aborts the function's signal, and ends its thread after the grace. The first reason counts. */
+  /** Aborts the function's signal, and terminates its thread after the grace period. The first reason wins. */
   stop(stop: Stop, graceMs: number): void {
     this.#stop ??= stop;
     Atomics.store(this.#gauge, GAUGE.stop, 1);
@@ -77,7 +77,7 @@ export class RunningCall {
     else this.#timers.push(CLOCK.after(graceMs, () => this.signal.emit('abort')));
   }
 
-  /** Ends the thread without a word to the function. */
+  /** Terminates the thread without signalling the function. */
   drop(): void {
     this.#stop ??= { outcome: 'cancelled', reason: '' };
     this.signal.emit('abort');
@@ -90,7 +90,7 @@ export class RunningCall {
     this.#onMessages?.();
   }
 
-  /** It returned or threw. Waits for output that was sent before. */
+  /** Handles a return or throw, after waiting for output that is still in flight. */
   finish(result: ThreadResult, done: (ending: Ending) => void): void {
     const settle = (): void => {
       if (this.#messages < result.outputMessages) return;
@@ -106,7 +106,7 @@ export class RunningCall {
     settle();
   }
 
-  /** Its thread is gone. */
+  /** Cancels the timers and builds the ending. */
   ending(
     end: Pick<Ending, 'outcome' | 'reason'> & Partial<Pick<Ending, 'exitCode' | 'retryInMs'>>,
     result: string | null = null,

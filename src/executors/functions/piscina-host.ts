@@ -28,39 +28,41 @@ import { FunctionModules } from './piscina-modules.ts';
 export interface FunctionHostOptions {
   readonly directory: string;
   readonly threadsMax: number;
-  /** Of one call, where its job says nothing. */
+  /** Default memory limit per call. */
   readonly callBytesMax: number;
-  /** Of the whole process: above it, threads are ended. */
+  /** Memory limit of the whole process. Above it, threads are terminated. */
   readonly residentBytesMax: number;
-  /** A call for which no thread could be started for so long fails. Default 10,000. */
+  /** A call fails if no thread can be started for this long. Default 10,000. */
   readonly threadlessMs?: number;
   readonly send: (message: FromHost) => void;
 }
 
 const WATCH_MS = 50;
-/** A call that has run for so long no longer keeps others from starting beside it, on a thread that has nothing to do. */
+/** After this long, a running call no longer keeps others from starting on an idle thread. */
 const YOUNG_MS = 1;
-/** The same where a thread would have to be started for them: that costs as much processor time, and often the call is over before. */
+/** The same when a new thread is needed. Starting one costs this much CPU time, and the call often ends sooner. */
 const YOUNG_MS_BEFORE_THREAD = 40;
-/** Freed memory needs a moment to go back; only then the next thread is suspected. */
+/** Pause after terminating a thread, so that its memory is released before the next is chosen. */
 const CULPRIT_PAUSE_MS = 400;
-/** Where threads die while they start, since too many files are open, say, the next one is tried so much later. */
+/** Retry delay when threads die during startup, for example because of too many open files. */
 const THREAD_PAUSE_MS = 500;
 const THREADLESS_MS = 10_000;
 const IDLE_MS = 30_000;
 const MIB = 1024 * 1024;
 /**
- * A thread that reaches its limit is given 16 MiB more by Node, to stop in. What survives one collection of the young
- * must fit in there: else V8 ends the whole process, and with it every call beside.
+ * Node gives a thread that hits its heap limit 16 MiB more in which to stop. The survivors of one young-generation
+ * collection must fit in that, or V8 aborts the whole process with all its calls.
  */
 const YOUNG_GENERATION_MIB = 12;
 
-/** Calls functions on threads of a piscina pool. Whatever they do, each call ends once, and the others go on. */
+/**
+ * Calls functions on a piscina thread pool. Whatever a function does, its call ends exactly once and others continue.
+ */
 export class FunctionHost {
   readonly #options: FunctionHostOptions;
   readonly #modules: FunctionModules;
   readonly #pool: Piscina<ThreadCall | null, ThreadResult>;
-  /** Those that threads have, and those that wait. */
+  /** Running and waiting calls. */
   readonly #calls = new Map<string, RunningCall>();
   readonly #readers = new TailReaders((execution) => this.#calls.get(execution)?.tail);
   readonly #admission: Admission<RunningCall>;
@@ -70,7 +72,7 @@ export class FunctionHost {
   #culpritAtMs = 0;
   #threadAtMs = 0;
   #threadError = { text: '', atMs: Number.NEGATIVE_INFINITY };
-  /** Those of the pool, and those that were ended and are not gone yet. */
+  /** The pool's threads, plus terminated ones that have not exited yet. */
   readonly #threads = new Set<Worker>();
 
   constructor(options: FunctionHostOptions) {
@@ -83,7 +85,7 @@ export class FunctionHost {
       minThreads: 1,
       maxThreads: options.threadsMax,
       idleTimeout: IDLE_MS,
-      // A thread without a call sleeps in an atomic wait: what a function left behind stands still until the next.
+      // An idle thread blocks in `Atomics.wait`, so work that a function left behind is paused until the next call.
       atomics: 'sync',
       recordTiming: false,
       resourceLimits: {
@@ -94,7 +96,7 @@ export class FunctionHost {
     this.#pool.on('message', (message: unknown) => {
       if (isOutput(message)) this.#calls.get(message.execution)?.write(message.text, progressIn(message));
     });
-    // A thread has failed while it started, or between calls: no call has lost anything, but some may wait for a thread.
+    // A thread failed during startup or between calls. No running call is affected, but some may be waiting for it.
     this.#pool.on('error', (error: unknown) => {
       this.#threadError = { text: messageOf(error), atMs: performance.now() };
     });
@@ -114,7 +116,7 @@ export class FunctionHost {
 
   stopAll(): void {
     for (const [execution, running] of [...this.#calls]) {
-      // The next start of the node goes on with it.
+      // The node resumes it after restarting.
       if (running.call.livesElsewhere === true && running.startedAtMs !== null) running.drop();
       else this.#cancel(execution, ORPHAN_GRACE_MS);
     }
@@ -178,7 +180,7 @@ export class FunctionHost {
     this.#options.send({ type: 'ended', execution, ending });
   }
 
-  /** Buffers are not bound by a thread's heap limit, so memory is looked at. */
+  /** Polls memory usage, because a thread's heap limit does not cover buffers. */
   #watch(): void {
     this.#watchTimer = null;
     if (this.#calls.size === 0) return;
@@ -202,8 +204,8 @@ export class FunctionHost {
   }
 
   /**
-   * The call for which a thread was started waits on where that died before it was ready: piscina starts another one only
-   * with another call. It is given one, which is taken back at once.
+   * If a thread dies during startup, its call stays queued, because piscina starts another thread only for a new call.
+   * Submitting a dummy call and aborting it immediately triggers that.
    */
   #startMissingThread(): void {
     const { queueSize, threads, maxThreads } = this.#pool;
@@ -228,7 +230,9 @@ export class FunctionHost {
     }
   }
 
-  /** What it holds is nobody else's fault, and a long call into native code may keep it there for seconds. */
+  /**
+   * A terminating thread's memory must not be blamed on other calls, and native code may delay its exit for seconds.
+   */
   #isThreadEnding(): boolean {
     const { threads } = this.#pool;
     for (const thread of threads) {
@@ -240,7 +244,7 @@ export class FunctionHost {
   }
 }
 
-/** 0 where it cannot be told: Node reads it from a file, and functions may have too many open. */
+/** Returns 0 on failure: Node reads the value from a file, and functions may have used up all descriptors. */
 function residentBytes(): number {
   try {
     return process.memoryUsage.rss();
@@ -249,13 +253,13 @@ function residentBytes(): number {
   }
 }
 
-/** Functions can post to the same port, and may post anything. */
+/** Functions can post arbitrary messages to the same port. */
 function isOutput(message: unknown): message is ThreadOutput {
   const { execution, text } = (message ?? {}) as Partial<ThreadOutput>;
   return typeof execution === 'string' && typeof text === 'string';
 }
 
-/** In its form, whoever has posted it. */
+/** Validates the progress, which a function may have posted itself. */
 function progressIn({ progress }: ThreadOutput): WorkProgress | undefined {
   return progress === undefined ? undefined : progressOf(progress?.percent, progress?.text);
 }
@@ -264,7 +268,7 @@ function endingOfThread(running: RunningCall, error: unknown): Ending {
   if (running.stopped !== null) return running.ending(running.stopped);
   const text = messageOf(error);
   const code = error instanceof Error && 'code' in error ? error.code : '';
-  // `process.exit()`, as a program says that it is done.
+  // The function called `process.exit()` to signal success.
   if (text.endsWith('exited with code: 0')) return running.ending({ outcome: 'succeeded', reason: '' });
   if (code === 'ERR_WORKER_OUT_OF_MEMORY' || text.endsWith(`exited with code: ${MEMORY_EXIT_CODE}`)) {
     return running.ending(MEMORY_STOP);

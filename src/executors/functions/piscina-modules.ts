@@ -6,11 +6,11 @@ export type FoundModule =
   | { readonly type: 'module'; readonly url: string }
   | { readonly type: 'fault'; readonly text: string };
 
-/** So long an answer is reused, since every call asks. */
+/** Cache lifetime of a lookup, which every call needs. */
 const KEEP_MS = 1_000;
 const KEPT_MAX = 1_000;
 
-/** Finds the modules of function jobs, inside one directory and nowhere else, links followed. */
+/** Resolves the modules of function jobs, confined to one directory after following symlinks. */
 export class FunctionModules {
   readonly #directory: string;
   readonly #found = new Map<string, { readonly module: FoundModule; readonly atMs: number }>();
@@ -43,7 +43,7 @@ export class FunctionModules {
         return fault(`function: module ${name} lies outside the functions directory`);
       const facts = statSync(file);
       if (!facts.isFile()) return fault(`function: module ${name} is not a file`);
-      // An edited file is another module: threads keep what they have loaded.
+      // Threads cache modules by URL, so an edited file needs a new one.
       return { type: 'module', url: `${pathToFileURL(file).href}?modified=${facts.mtimeMs}` };
     } catch {
       return fault(`function: there is no module ${name} in the functions directory`);

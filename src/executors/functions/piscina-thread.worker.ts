@@ -17,16 +17,16 @@ import { type KeptResult, keepResult, keepWrittenResult, NO_RESULT, WrittenResul
 import { failWork } from '../said-failure.ts';
 
 const BEAT_MS = 50;
-/** Output is sent on at this size, or with the next beat. */
+/** Output is flushed at this size or at the next heartbeat. */
 const FLUSH_CHARACTERS = 16_384;
-/** Before, it is sent at once: a function that never yields has no beats, and is ended with what was not sent. */
+/** The first messages are unbuffered: a function that never yields has no heartbeats and would lose its output. */
 const PROMPT_MESSAGES = 100;
 
-/** Output of the one call that this thread has at a time; what comes between calls belongs to nobody. */
+/** Collects the output of this thread's current call. Output between calls is discarded. */
 class ThreadSink {
   readonly #execution: string;
   #text = '';
-  /** What was not sent yet. */
+  /** Progress that has not been sent yet. */
   progress: WorkProgress | null = null;
   messages = 0;
 
@@ -55,7 +55,7 @@ class ThreadSink {
   }
 }
 
-/** Most functions never ask for their signal, and one costs as much as a short call. */
+/** Creates the signal on demand: most functions never use it, and it costs as much as a short call. */
 class LazyAbort {
   readonly #gauge: Int32Array;
   #controller: AbortController | null = null;
@@ -71,7 +71,7 @@ class LazyAbort {
     return this.#controller.signal;
   }
 
-  /** Aborts if the host wants an end of the call, and gives whether it does. */
+  /** Aborts the signal if the host has requested a stop, and returns whether it has. */
   look(): boolean {
     if (!this.#isAborted && Atomics.load(this.#gauge, GAUGE.stop) === 1) {
       this.#isAborted = true;
@@ -83,7 +83,7 @@ class LazyAbort {
 
 type Module = Readonly<Record<string, unknown>>;
 
-/** `import` of what is loaded already still takes many times as long as a look here. */
+/** A lookup here is many times faster than `import` of an already loaded module. */
 const modules = new Map<string, Module>();
 const MODULES_MAX = 1_000;
 
@@ -94,12 +94,11 @@ async function load(url: string): Promise<Module> {
   return module;
 }
 
-// Functions have the same port. Who closes it means to end a thread of his own; here it would swallow all later output,
-// for which the host waits.
+// Functions share this port. If one closed it, all later output would be lost while the host waits for it.
 if (parentPort !== null) parentPort.close = () => {};
 
 let sink: ThreadSink | null = null;
-// A function may end its thread by `process.exit()`.
+// A function may end its thread with `process.exit()`.
 process.on('exit', () => sink?.flush());
 
 const toSink = new Writable({
@@ -113,7 +112,7 @@ globalThis.console = new Console({ stdout: toSink, stderr: toSink });
 process.stdout.write = toSink.write.bind(toSink) as typeof process.stdout.write;
 process.stderr.write = toSink.write.bind(toSink) as typeof process.stderr.write;
 
-/** What piscina calls. Never throws for what the function does. */
+/** The entry point for piscina. Errors thrown by the function are returned, not thrown. */
 export async function run(call: ThreadCall): Promise<ThreadResult> {
   const mine = new ThreadSink(call.execution);
   sink = mine;
@@ -128,7 +127,7 @@ export async function run(call: ThreadCall): Promise<ThreadResult> {
   }, BEAT_MS);
   try {
     const outcome = await callFunction(call, controller, mine);
-    // A few bytes more than allowed, even if only for the next caller: the thread ends, and with it what it holds.
+    // Exit if the thread is over the limit at all, so that the next call does not inherit the memory.
     if (memoryBytes() > call.memoryBytesMax) process.exit(MEMORY_EXIT_CODE);
     return { ...outcome, output: mine.take(), outputMessages: mine.messages };
   } finally {
@@ -147,7 +146,7 @@ async function callFunction(call: ThreadCall, abort: LazyAbort, mine: ThreadSink
     if (typeof target !== 'function') {
       throw new Error(`function: module ${call.module} exports no function named ${call.exportName}`);
     }
-    // It would wait for an abort that is over: a signal tells its listeners once.
+    // The abort event fires only once, so the function would never see it.
     if (abort.look()) return { isSuccess: false, result: null, reason: 'stopped before it began' };
     const input: unknown = call.input === '' ? undefined : JSON.parse(call.input);
     const log = (...values: readonly unknown[]): void => mine.write(`${format(...values)}\n`);
@@ -157,7 +156,7 @@ async function callFunction(call: ThreadCall, abort: LazyAbort, mine: ThreadSink
       },
       log,
       fail: failWork,
-      /** Sent with the next beat: only the newest counts. */
+      /** The latest value is sent with the next heartbeat. */
       progress(percent: number, text?: string) {
         mine.progress = progressOf(percent, text);
       },
@@ -168,7 +167,7 @@ async function callFunction(call: ThreadCall, abort: LazyAbort, mine: ThreadSink
       fence,
       traceparent,
       parents: parents.map((parent) => ({ ...parent, result: JSON.parse(parent.result ?? 'null') as unknown })),
-      // With the digits that JSON.parse rounds.
+      // The raw input, which preserves numbers that JSON.parse rounds.
       inputText: call.input,
     });
     const { note, ...kept } = keptOf(value);

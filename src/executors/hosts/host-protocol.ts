@@ -1,6 +1,6 @@
 /**
- * What the node's process and a run host say to each other, over the IPC channel of `fork`, in lists: one list a turn.
- * Both ends live on one machine and come from one build, so there are no versions.
+ * Messages between the node process and a run host. They travel over the IPC channel of `fork`, in one batch per event
+ * loop turn. Both ends come from the same build, so the protocol is unversioned.
  */
 import type { SaidRetry } from '../../jobs/execution.ts';
 import type { FunctionOptions } from '../../jobs/options/function-options.ts';
@@ -12,22 +12,22 @@ import type { ChildCommand } from './launcher.ts';
 export interface ChildWork {
   readonly execution: string;
   readonly outputBytesMax: number;
-  /** Lost with its node, it starts anew elsewhere. */
+  /** The attempt is retried elsewhere if its node is lost. */
   readonly isTriedAgain: boolean;
-  /** Processes that its first one has left running end with it. */
+  /** Terminate background processes when the attempt ends. */
   readonly endsBackground: boolean;
   /** It continues after its first process has exited, until no process holds its output open. */
   readonly waitsForOutput: boolean;
-  /** Null: the end of it is all that is kept. */
+  /** Null if only the output tail is kept. */
   readonly kept: KeptOutput | null;
-  /** Its standard output may hold messages (`program-messages.ts`). */
+  /** Stdout may contain structured messages (`program-messages.ts`). */
   readonly hasMessages?: true;
-  /** As in `Task`. */
+  /** Secret values to redact. */
   readonly masked?: readonly string[];
   readonly command: ChildCommand;
 }
 
-/** More of an output than its end, or its streams told apart: in files of this directory. */
+/** Where output is stored when the job keeps more than the tail or splits its streams. */
 export interface KeptOutput {
   readonly directory: string;
   readonly bytesMax: number;
@@ -58,43 +58,43 @@ export type ToHost<Work> =
   | { readonly type: 'read'; readonly question: number; readonly wanted: PartWanted }
   | KeptUntil;
 
-/** No leader starts anew elsewhere before `untilMs` what runs here, by the clock of the machine. */
+/** No leader retries this host's work elsewhere before `untilMs` (machine clock). */
 export interface KeptUntil {
   readonly type: 'kept-until';
   readonly untilMs: number;
 }
 
-/** To a host whose children may outlive their node. */
+/** Messages to a host whose children may outlive the node. */
 export type ToAfterlife =
-  /** How these have ended is on the disk of the node. */
+  /** The node has persisted these outcomes. */
   | { readonly type: 'stored'; readonly executions: readonly string[] }
-  /** The node stops for good: nothing is to go on. */
+  /** The node is stopping permanently: terminate all work. */
   | { readonly type: 'end' };
 
 export type FromHost =
-  /** It leads a process group that has to be ended if the host dies. Not told of what is over in no time. */
+  /** The process group to kill if the host dies. Not sent for very short runs. */
   | { readonly type: 'leads-group'; readonly execution: string; readonly pid: number }
   | { readonly type: 'ended'; readonly execution: string; readonly ending: Ending }
   | { readonly type: 'part'; readonly question: number; readonly part: OutputPart | null };
 
 /**
- * What still runs when its node has died gets KILL so long after TERM. A node that is started again at once reports the run as
- * lost, and the next attempt follows a second later: nothing may be left of the last one then.
+ * Time between TERM and KILL for work whose node has died. A node that restarts immediately reports the run as lost,
+ * and the next attempt starts a second later, by which time the previous one must be gone.
  */
 export const ORPHAN_GRACE_MS = 1_000;
 
-/** What the functions' host and its piscina threads say to each other. */
+/** A call that the function host sends to a piscina thread. */
 export interface ThreadCall extends FunctionCall {
   readonly moduleUrl: string;
   readonly memoryBytesMax: number;
-  /** Int32 fields, see `GAUGE`: the only way to reach a thread that is busy, and to see that it is. */
+  /** Shared Int32 fields (see `GAUGE`): the only way to signal or observe a busy thread. */
   readonly gauge: SharedArrayBuffer;
 }
 
 export const GAUGE = {
-  /** Set to 1 by the host: the function's signal is aborted at the thread's next beat. */
+  /** The host sets this to 1 to abort the function's signal at the thread's next heartbeat. */
   stop: 0,
-  /** Counts the thread's beats, from the start of the call on; one that stands still does not yield. */
+  /** Thread heartbeats since the call started. It stops advancing if the function does not yield. */
   beats: 1,
   /** Heap and external memory of the thread, in KiB. */
   memoryKib: 2,
@@ -105,25 +105,25 @@ export interface ThreadResult {
   readonly isSuccess: boolean;
   /** JSON text, or null for undefined and failures. */
   readonly result: string | null;
-  /** Why it failed, or why a success has no result: `error`, `result too large`; mostly ''. */
+  /** Why the call failed or has no result, such as `error` or `result too large`. Usually empty. */
   readonly reason: string;
-  /** Of a program that the call has waited for. */
+  /** Exit code of a program that the call waited for. */
   readonly exitCode?: number | null;
   /** As in `AttemptFailure`. */
   readonly how?: 'failed' | 'lost' | 'held';
   readonly retryInMs?: SaidRetry;
-  /** What was not sent before. */
+  /** Output that has not been sent yet. */
   readonly output: string;
-  /** Messages of output that were sent before; they may arrive later than this. */
+  /** Number of output messages already sent. They may arrive after this result. */
   readonly outputMessages: number;
 }
 
-/** Output while the function runs, so that it is there even if its thread is ended. */
+/** Output is streamed while the function runs, so that it survives termination of the thread. */
 export interface ThreadOutput {
   readonly execution: string;
   readonly text: string;
   readonly progress?: WorkProgress;
 }
 
-/** A thread that holds too much when its call is over exits with this code. */
+/** Exit code of a thread that is over its memory limit when its call ends. */
 export const MEMORY_EXIT_CODE = 77;

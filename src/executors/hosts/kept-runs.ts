@@ -1,14 +1,14 @@
-/** The runs of which a host tells the next start of its node, and when the host forgets one. A rule. */
+/** The runs that a host retains in order to report them to its node after a restart. */
 import { SILENT_STOP } from '../endings.ts';
 import type { Ending } from '../executor.ts';
 
 export interface KeptRun<Run> {
   readonly run: Run;
-  /** Once it has ended; kept until a node has it on its disk. */
+  /** Null while running. Retained until a node has persisted it. */
   readonly ending: Ending | null;
 }
 
-/** Of outputs that no node has on its disk: of further ones the last bytes are kept. */
+/** Limit on total retained output. Beyond it, only the last `LAST_BYTES` of each output are kept. */
 const KEPT_BYTES_MAX = 32 * 1024 * 1024;
 const LAST_BYTES = 4 * 1024;
 
@@ -28,11 +28,11 @@ export class KeptRuns<Run extends { readonly execution: string }> {
     this.#kept.set(run.execution, { run, ending: null });
   }
 
-  /** `hasNode`: a node is connected, which may stand still and never read of this end. */
+  /** `hasNode`: a node is connected, though it may be stalled and never read this ending. */
   ended(execution: string, ending: Ending, hasNode: boolean): 'kept' | 'forgotten' | 'unknown' {
     const run = this.#kept.get(execution)?.run;
     if (run === undefined) return 'unknown';
-    // It starts anew elsewhere: the next start of the node calls it lost.
+    // It is being retried elsewhere, and the restarted node will report it as lost.
     if (!hasNode && ending.reason === SILENT_STOP.reason) {
       this.#forget(execution);
       return 'forgotten';
@@ -44,7 +44,7 @@ export class KeptRuns<Run extends { readonly execution: string }> {
     return 'kept';
   }
 
-  /** How these have ended is on the disk of the node. */
+  /** Forgets runs whose outcome the node has persisted. */
   stored(executions: readonly string[]): void {
     for (const execution of executions) this.#forget(execution);
   }

@@ -1,26 +1,29 @@
 import type { Readable } from 'node:stream';
 import type { ShellOptions } from '../../jobs/options/shell-options.ts';
 
-/** A child process to start, with its whole environment. Plain data. */
+/** A child process to start, with its complete environment. Plain data. */
 export interface ChildCommand extends ShellOptions {
-  /** Between TERM and KILL, whatever ends it before its time. */
+  /** Time between TERM and KILL whenever it is terminated early. */
   readonly graceMs: number;
-  /** Each of its two streams has a pipe of its own. */
+  /** Give stdout and stderr separate pipes. */
   readonly isSplit: boolean;
 }
 
 export interface LaunchListener {
-  /** It runs, as leader of a session and group of its own; its output ends when nobody holds it open any more. With `isSplit` stdout comes first. */
+  /**
+   * The child is running as leader of its own session and process group. Each output ends when its last writer closes
+   * it. With `isSplit`, stdout comes first.
+   */
   started(pid: number, outputs: readonly Readable[]): void;
-  /** It could not be started; nothing else is called. */
+  /** The child could not be started. No other callback follows. */
   failed(text: string): void;
-  /** Its leader has ended; its output may still come. */
+  /** The leader process has exited. Output may still arrive. */
   exited(exitCode: number | null, signal: string | null): void;
 }
 
 /**
- * Starts child processes. `system-spawn-launcher.ts` can start any command, `system-starter-launcher.ts` simple ones at the least
- * cost, and `system-sh-launcher.ts` does so where that one was not built.
+ * Starts child processes. `system-spawn-launcher.ts` handles any command. `system-starter-launcher.ts` is the cheapest
+ * for simple commands, and `system-sh-launcher.ts` replaces it where the starter was not built.
  */
 export interface Launcher {
   /** Never throws. */

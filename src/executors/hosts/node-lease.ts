@@ -1,48 +1,48 @@
 /**
- * When a run host ends attempts that start anew elsewhere if their node is silent for too long. A rule: times are those of the
- * machine (`machineMs`), which node and host share.
+ * Decides when a run host must terminate attempts that are retried elsewhere if their node goes silent. Pure logic;
+ * times come from the machine clock (`machineMs`), which node and host share.
  *
- * The leader says until when it keeps a node, whatever lease and margin are, and the node passes each answer on. So host and leader
- * go by one clock: the last word of the node that a leader has answered. A node that lives without a leader says so, and is in charge
- * itself. A node that is dead or stands still is not.
+ * Each response from the leader states how long it will keep the node's session, and the node forwards that to the
+ * host. Host and leader therefore count from the same event: the node's last answered message. The host steps in only
+ * if the node is dead or stalled; a live node without a leader keeps reporting and stays in charge.
  */
 import { ORPHAN_GRACE_MS } from './host-protocol.ts';
 
-/** A node without a word for so long stands still: two and a half of its beats, or a part of a short lease. */
+/** A node is considered stalled after 2.5 heartbeats of silence, or after a fraction of a short lease. */
 const SILENT_MS = 2_500;
 const SILENT_SHARE = 0.65;
-/** The same for one that no leader keeps any more: nothing is gained by haste. */
+/** The stall threshold once the lease has already expired, when there is no need to hurry. */
 const CUT_OFF_SILENT_MS = 10_000;
-/** For processes to die. */
+/** Time allowed for processes to die. */
 const RESERVE_MS = 250;
 
 export class NodeLease {
-  /** Infinite for work that nobody starts anew. */
+  /** Infinite as long as no leader would retry the work. */
   #untilMs = Number.POSITIVE_INFINITY;
   #heardMs = Number.NEGATIVE_INFINITY;
   #longestMs = 0;
-  /** A leader has heard the present node. */
+  /** Whether a leader has confirmed the current boot of the node. */
   #isConfirmed = false;
 
-  /** The node lives, and no leader gives it up before `untilMs`. */
+  /** Records that the node is alive and that its session lasts at least until `untilMs`. */
   heard(untilMs: number, nowMs: number): void {
     this.#heardMs = nowMs;
     this.#isConfirmed ||= untilMs > nowMs;
-    // A node that was started again has no leader yet: until then the word of the last one counts.
+    // A restarted node has no leader yet, so the previous boot's deadline still applies.
     if (!this.#isConfirmed) return;
     this.#untilMs = untilMs;
     this.#longestMs = Math.max(this.#longestMs, untilMs - nowMs);
   }
 
-  /** The node has died, or has left the host to its next start. */
+  /** Records that the node has died or detached from this host. */
   left(nowMs: number): void {
     this.#isConfirmed = false;
     if (this.#untilMs === Number.POSITIVE_INFINITY) this.#untilMs = nowMs;
   }
 
   /**
-   * Between TERM and KILL, of attempts that have to end now; undefined: they go on. No leader waits for a machine that sleeps, and this
-   * one is awake since `awakeSinceMs`.
+   * Returns the time between TERM and KILL if attempts must be terminated now, or undefined if they may continue.
+   * `awakeSinceMs` is when the machine last woke from suspend; leaders do not wait for a suspended machine.
    */
   graceMs(nowMs: number, awakeSinceMs = Number.NEGATIVE_INFINITY): number | undefined {
     const hasSlept = awakeSinceMs > this.#heardMs;

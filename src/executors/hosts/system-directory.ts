@@ -1,6 +1,6 @@
 /**
- * The directory in which user work runs is that in which the node was started. A deployment may delete that one, and make it
- * anew: who stays in the deleted one starts no thread, and no program that asks where it is.
+ * Jobs run in the directory where the node was started. A deployment may delete and recreate it, and a process left in
+ * the deleted directory cannot start threads or programs that call `getcwd`.
  */
 import { type Stats, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,7 +9,7 @@ const STARTED_IN = process.cwd();
 const LOOK_MS = 1_000;
 let lookedAtMs = Number.NEGATIVE_INFINITY;
 
-/** For a host of threads; to be called often, it looks once a second. */
+/** For hosts that run threads. Cheap to call often: it checks at most once a second. */
 export function leaveDeletedDirectory(): void {
   const nowMs = performance.now();
   if (nowMs - lookedAtMs < LOOK_MS) return;
@@ -19,8 +19,8 @@ export function leaveDeletedDirectory(): void {
 }
 
 /**
- * Where to go instead of where this process is; null: it may stay. While there is no directory of the old name, that is the one
- * for temporary files.
+ * Returns the directory to use instead of the current one, or null if the current one is fine. Falls back to the
+ * temporary directory while the original path does not exist.
  */
 export function directoryInstead(): string | null {
   const there = directoryAt(STARTED_IN);

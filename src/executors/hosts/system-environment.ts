@@ -4,7 +4,7 @@ import { delimiter, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type { ParentRun, Task } from '../executor.ts';
 
-/** Of the node's own environment a child gets these, or everything. */
+/** Returns the node's environment variables that children inherit: those in `PASSED`, or all with `inherit`. */
 export function environmentForChildren(
   environment: Readonly<Record<string, string | undefined>>,
   inherit: boolean,
@@ -17,7 +17,7 @@ export function environmentForChildren(
   return passed;
 }
 
-/** What a child learns of its attempt. */
+/** Returns the environment variables that describe an attempt. */
 export function taskEnvironment(
   task: Pick<Task, 'job' | 'run' | 'execution' | 'attempt' | 'scheduledAtMs' | 'fence' | 'traceparent' | 'parents'>,
 ): Readonly<Record<string, string>> {
@@ -45,12 +45,12 @@ export function taskEnvironment(
   };
 }
 
-/** The result stays as it was written: it may be too deep to be read here, or have numbers that reading would round. */
+/** Embeds the result unparsed: it may be too deeply nested to parse, or contain numbers that would be rounded. */
 function parentText({ result, ...parent }: ParentRun): string {
   return `${JSON.stringify(parent).slice(0, -1)},"result":${result}}`;
 }
 
-/** Without what tells whose environment it is. */
+/** Removes the variables that identify the user. */
 export function withoutUser(environment: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
   const { HOME: _home, USER: _user, LOGNAME: _logname, SHELL: _shell, ...rest } = environment;
   return rest;
@@ -58,7 +58,7 @@ export function withoutUser(environment: Readonly<Record<string, string>>): Read
 
 const PASSED: ReadonlySet<string> = new Set(['PATH', 'HOME', 'LANG', 'TZ']);
 
-/** Where a program lies that is called from `directory` ('' for the present one); undefined if it is nowhere. */
+/** Resolves a program as if run from `directory` (empty for the current one). Returns undefined if it is not found. */
 export function findProgram(program: string, path: string, directory = ''): string | undefined {
   if (program.includes('/')) {
     const file = resolve(directory, program);
@@ -70,7 +70,7 @@ export function findProgram(program: string, path: string, directory = ''): stri
 
 export function isExecutable(file: string): boolean {
   try {
-    // Most places on a PATH have no such file, and an error for each of them takes longer than all else here.
+    // Most PATH entries lack the file, and throwing for each of them would dominate the cost.
     if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true) return false;
     accessSync(file, constants.X_OK);
     return true;
@@ -79,19 +79,18 @@ export function isExecutable(file: string): boolean {
   }
 }
 
-/** What a process of a user has of its own. */
 export interface UserFacts {
   readonly uid: number;
   readonly gid: number;
-  /** `gid` among them. */
+  /** Includes `gid`. */
   readonly groups: readonly number[];
   readonly environment: Readonly<Record<'HOME' | 'USER' | 'LOGNAME' | 'SHELL', string>>;
 }
 
-/** A directory of users in the network may be slow, or away. */
+/** A network user directory may be slow or unreachable. */
 const LOOK_UP_MS = 10_000;
 
-/** `user` or `user:group`, by name or number; a text says why not. */
+/** Looks up `user` or `user:group`, by name or ID. Returns an error message on failure. */
 export async function findUser(text: string): Promise<UserFacts | string> {
   if (process.getuid?.() !== 0) return 'only a node that runs as root can change the user';
   const [userName = '', groupName = ''] = text.split(':');
@@ -110,8 +109,8 @@ export async function findUser(text: string): Promise<UserFacts | string> {
 }
 
 /**
- * What has to stand before a command so that it runs as a user of several groups: Node's `spawn` can set one only. A text says
- * what is missing; the `setpriv` of BusyBox is there, but cannot do it.
+ * Returns the command prefix that runs a command as a user with supplementary groups, which Node's `spawn` cannot set.
+ * Returns an error message if no suitable `setpriv` is installed; BusyBox's version cannot do this.
  */
 export async function wordsForGroups({ uid, gid, groups }: UserFacts): Promise<readonly string[] | string> {
   const program = findProgram('setpriv', process.env['PATH'] ?? '') ?? '';
@@ -120,18 +119,18 @@ export async function wordsForGroups({ uid, gid, groups }: UserFacts): Promise<r
   return `has the groups ${groups.join(', ')}, which only setpriv of util-linux can set: install it on this node`;
 }
 
-/** Of the files, then of all that the system asks, such as LDAP. */
+/** Searches the file in /etc first, then the system's other sources, such as LDAP. */
 async function findRow(database: 'passwd' | 'group', nameOrNumber: string): Promise<readonly string[] | undefined> {
   const rows = readFileSync(`/etc/${database}`, 'utf8').split('\n');
   const row = rows
     .map((line) => line.split(':'))
     .find((cells) => cells[0] === nameOrNumber || cells[2] === nameOrNumber);
-  // No name begins like an option, and with one `getent` lists all.
+  // `getent` would treat the name as an option and list all entries.
   if (row !== undefined || nameOrNumber.startsWith('-')) return row;
   return (await ask('getent', [database, nameOrNumber]))?.split(':');
 }
 
-/** What a program says; undefined if it fails, or is not there. */
+/** Returns a program's stdout, or undefined if it fails or is missing. */
 async function ask(program: string, words: readonly string[]): Promise<string | undefined> {
   try {
     const { stdout } = await promisify(execFile)(program, words, { timeout: LOOK_UP_MS });

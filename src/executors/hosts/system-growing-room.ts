@@ -2,19 +2,19 @@ import { type Shortage, shortageOf } from '../../store/shortage.ts';
 import { SystemRoom } from '../../store/system-room.ts';
 
 export interface GrowingRoomOptions {
-  /** On the disk that is to be spared. */
+  /** A directory on the disk to protect. */
   readonly directory: string;
-  /** With less on its disk a node spares room; 0: never. */
+  /** Output is not written while less than this is free. 0 disables the check. */
   readonly minFreeBytes: number;
-  /** Of all files together. Default 1 GB. */
+  /** Limit for all files together. Default 1 GB. */
   readonly bytesMax?: number;
 }
 
 const BYTES_MAX = 1_000_000_000;
 
 /**
- * Room for the outputs that still grow, all those of one run host. Raft's log lies on the same disk, and the node ends with the
- * first write that fails there: so outputs stop before the disk is full.
+ * The disk budget for the live output of all runs in one run host. The Raft log is on the same disk and a failed write
+ * there stops the node, so output must stop before the disk is full.
  */
 export class GrowingRoom {
   readonly #disk: SystemRoom;
@@ -29,7 +29,7 @@ export class GrowingRoom {
     this.#bytesMax = bytesMax;
   }
 
-  /** To be asked before each write: then each output goes beyond the bounds by one write at most. */
+  /** Call before each write, so that each output exceeds the limits by at most one write. */
   async isLeft(): Promise<boolean> {
     if (this.#usedBytes >= this.#bytesMax) return false;
     if (this.#minFreeBytes === 0) return true;

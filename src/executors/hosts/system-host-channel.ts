@@ -2,31 +2,31 @@ import { closeSync, readdirSync, readFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import type { FromHost, ToAfterlife, ToHost } from './host-protocol.ts';
 
-/** What runs the work in a run host's process. */
+/** Runs the work inside a run host process. */
 export interface Host<Work> {
   receive(message: ToHost<Work>): void;
-  /** The node is gone, and nobody hears any more how they end. */
+  /** Called when the node is gone and outcomes can no longer be reported. */
   stopAll(): void;
   readonly runCount: number;
 }
 
-/** Of a host whose work can go on when the node is gone. */
+/** Lifecycle hooks of a host whose work can outlive the node. */
 export interface Afterlife<Work> {
   given(work: Work): void;
   told(message: FromHost): void;
-  /** How these have ended is on the disk of the node. */
+  /** The node has persisted these outcomes. */
   stored(executions: readonly string[]): void;
-  /** The node is gone, without its last word. */
+  /** The node has disconnected without sending `end`. */
   left(): void;
-  /** TERM has come. */
+  /** The host has received SIGTERM. */
   terminated(): void;
-  /** Ends what runs, and then this process. */
+  /** Terminates running work, then exits. */
   end(): void;
 }
 
 /**
- * Makes this process a run host, at the host's end of the IPC channel. What is sent in one turn goes as one list. When the node
- * closes the channel or dies, the process ends once nothing runs any more, unless it has an afterlife.
+ * Turns this process into a run host, at the child's end of the IPC channel. Messages sent in one event loop turn are
+ * batched. When the node disconnects or dies, the host stops its work and exits, unless `outlive` returned hooks.
  */
 export function openHost<Work>(
   niceness: number,
@@ -43,7 +43,7 @@ export function openHost<Work>(
     setImmediate(() => {
       const list = outgoing;
       outgoing = [];
-      // A send that fails means that the node is gone, of which `disconnect` tells as well.
+      // A failed send means that the node is gone, which `disconnect` also reports.
       if (process.connected) process.send?.(list, undefined, undefined, () => {});
     });
   });
@@ -65,18 +65,18 @@ export function openHost<Work>(
       if (host.runCount === 0) process.exit(0);
     }, 10);
   });
-  // Signals to the node's group (Ctrl-C), or to all processes of the name (a reload), are the node's business.
+  // The node handles signals sent to its process group (Ctrl-C) or to all processes of its name (a reload).
   for (const signal of ['SIGINT', 'SIGHUP'] as const) process.on(signal, () => {});
   process.on('SIGTERM', () => afterlife?.terminated());
 }
 
 const LAST_STANDARD = 2;
-/** In the flags of an open file: whoever runs another program does not pass it on. */
+/** `O_CLOEXEC`. */
 const CLOSE_ON_EXEC = 0o2000000;
 
 /**
- * Closes what this process was given by the one that started it, beside the standard three: LevelDB leaves its files open to
- * children, so jobs, and services that they start, would hold the state of the node. Node's own files are never passed on.
+ * Closes inherited file descriptors other than stdio. LevelDB opens its files without close-on-exec, so jobs and the
+ * services they start would otherwise keep the node's state open. Node's own descriptors are close-on-exec.
  */
 function closeInheritedFiles(): void {
   if (process.platform !== 'linux') return;
@@ -86,20 +86,20 @@ function closeInheritedFiles(): void {
       const [, flags = ''] = /^flags:\s+([0-7]+)$/m.exec(readFileSync(`/proc/self/fdinfo/${file}`, 'utf8')) ?? [];
       if (flags !== '' && (Number.parseInt(flags, 8) & CLOSE_ON_EXEC) === 0) closeSync(file);
     } catch {
-      // It was the one by which the list was read.
+      // This was the descriptor used to list the directory.
     }
   }
 }
 
-/** Of this process, and of all that it starts from now on. Without the right to change it, it stays as it is. */
+/** Sets the niceness of this process and its future children. Does nothing without permission. */
 export function setNiceness(niceness: number): void {
-  // On Linux each thread has a niceness of its own; elsewhere 0 stands for the process.
+  // On Linux, niceness is per thread. Elsewhere, 0 means the whole process.
   const threads = process.platform === 'linux' ? readdirSync('/proc/self/task').map(Number) : [0];
   for (const thread of threads) {
     try {
       setPriority(thread, niceness);
     } catch {
-      // It has ended; or only root, or who has CAP_SYS_NICE, may go below what a process began with.
+      // The thread has exited, or lowering niceness requires root or CAP_SYS_NICE.
     }
   }
 }

@@ -1,9 +1,9 @@
-/** Monotonic, and the same in all processes of this machine. */
+/** A monotonic clock shared by all processes on this machine. */
 export function machineMs(): number {
   return Number(process.hrtime.bigint()) / 1_000_000;
 }
 
-/** The same moment as `performance.now()` of this process has it. */
+/** Converts a `performance.now()` time of this process to the machine clock. */
 export function toMachineMs(monotonicMs: number): number {
   return Math.max(0, monotonicMs - performance.now() + machineMs());
 }

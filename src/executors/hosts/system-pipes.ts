@@ -4,35 +4,35 @@ import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-/** Descriptors of this process, to be closed by whoever takes them. */
+/** The caller that takes a pipe must close both descriptors. */
 export interface Pipe {
   readonly readEnd: number;
   readonly writeEnd: number;
 }
 
 const PREFIX = 'carillon-pipes-';
-/** As /proc shows a pipe that was made here. */
+/** Matches how /proc shows a pipe created here. */
 const MADE_HERE = new RegExp(`/${PREFIX}[^/]+/output-[0-9]+ \\(deleted\\)$`);
-/** As /proc shows those that others have made, while they are read here. */
+/** The /proc names of pipes that other processes created and this one is reading. */
 const madeElsewhere = new Set<string>();
-/** So many are made at a time, since making them needs a process. */
+/** Pipes are created in batches because creating them spawns a process. */
 const BATCH = 8;
 
 /**
- * Pipes for the output of children. Those that Node's `spawn` makes are sockets, one for each stream: the order of stdout and
- * stderr is lost between them, and a child cannot open them by name, as in `echo done > /dev/stdout`.
+ * Real pipes for child output. Node's `spawn` uses one socket per stream, which loses the order between stdout and
+ * stderr and cannot be opened by name, as in `echo done > /dev/stdout`.
  */
 export class Pipes {
   #spare: Pipe[] = [];
 
-  /** Null where none can be made: no `mkfifo`, no place for temporary files, too many open files. */
+  /** Returns null if no pipe can be created: no `mkfifo`, no temporary directory, or too many open files. */
   take(): Pipe | null {
     if (this.#spare.length === 0) this.#spare = makePipes();
     return this.#spare.pop() ?? null;
   }
 }
 
-/** The output of a child whose pipe another process has made, by its path in /proc. */
+/** Opens an output pipe that another process created, by its path in /proc. */
 export function openOutput(path: string): Socket {
   const readEnd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   const name = `pipe:[${fstatSync(readEnd).ino}]`;
@@ -41,7 +41,7 @@ export function openOutput(path: string): Socket {
   return socket.on('close', () => madeElsewhere.delete(name));
 }
 
-/** Whether an open file, as /proc shows it, takes the output of a child. */
+/** Whether a /proc descriptor target is a child's output pipe. */
 export function isOutputPipe(file: string): boolean {
   return MADE_HERE.test(file) || madeElsewhere.has(file);
 }
@@ -51,7 +51,10 @@ export function closePipe({ readEnd, writeEnd }: Pipe): void {
   closeSync(writeEnd);
 }
 
-/** A descriptor to read `bytes` from, by name too (`/dev/stdin`). Null where no temporary file can be written. */
+/**
+ * Returns a descriptor that reads `bytes` and can be reopened as `/dev/stdin`, or null if no temporary file can be
+ * written.
+ */
 export function openBytes(bytes: Uint8Array): number | null {
   return inTemporaryDirectory((directory) => {
     const file = join(directory, 'input');
@@ -66,7 +69,7 @@ function makePipes(): Pipe[] {
     const files = Array.from({ length: BATCH }, (_, index) => join(directory, `output-${index}`));
     spawnSync('mkfifo', ['-m', '600', ...files], { stdio: 'ignore' });
     for (const file of files) {
-      // In this order: a pipe cannot be opened for writing before somebody reads it.
+      // A FIFO cannot be opened for writing until it has a reader.
       const readEnd = openSync(file, constants.O_RDONLY | constants.O_NONBLOCK);
       try {
         pipes.push({ readEnd, writeEnd: openSync(file, constants.O_WRONLY) });
@@ -79,7 +82,7 @@ function makePipes(): Pipe[] {
   return pipes;
 }
 
-/** What is opened there stays usable when the directory is gone, so nothing is left behind by a process that is killed. */
+/** Descriptors stay usable after the directory is removed, so a killed process leaves no files behind. */
 function inTemporaryDirectory<Result>(use: (directory: string) => Result): Result | null {
   try {
     const directory = mkdtempSync(join(tmpdir(), PREFIX));

@@ -2,21 +2,21 @@ import { readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs'
 import { constants } from 'node:os';
 import { isOutputPipe } from './system-pipes.ts';
 
-/** A process of this machine, as far as limits need it. */
+/** The process attributes needed to enforce limits. */
 export interface ProcessFacts {
   readonly pid: number;
-  /** Of its program, at most 15 characters. */
+  /** Program name, at most 15 characters. */
   readonly name: string;
   readonly parent: number;
   readonly group: number;
   readonly session: number;
   readonly isZombie: boolean;
-  /** It has work for a processor, or waits for a disk. */
+  /** Runnable or waiting for disk I/O. */
   readonly isBusy: boolean;
   readonly residentBytes: number;
 }
 
-/** All processes; empty where there is no /proc. */
+/** Returns an empty list on systems without /proc. */
 export function listProcesses(): readonly ProcessFacts[] {
   let names: string[];
   try {
@@ -34,8 +34,8 @@ export function listProcesses(): readonly ProcessFacts[] {
 }
 
 /**
- * What belongs to the run that `leader` leads: its session, its group, and its descendants, also those that made a
- * session of their own while their parents live. Who forks twice and leaves the session is found by `isStartedBy`.
+ * Returns the processes of the run led by `leader`: its session, its group, and its descendants, including those in a
+ * new session whose parent is alive. Daemons that double-fork out of the session are found by `isStartedBy`.
  */
 export function membersOf(leader: number, processes: readonly ProcessFacts[]): readonly ProcessFacts[] {
   const members = new Map<number, ProcessFacts>();
@@ -51,14 +51,14 @@ export function membersOf(leader: number, processes: readonly ProcessFacts[]): r
   return [...members.values()].filter((process) => !process.isZombie);
 }
 
-/** Whether an execution of this node has started it, directly or not. */
+/** Whether this node's `execution` started the process, directly or indirectly. */
 export function isStartedBy(process: ProcessFacts, execution: string, nodePid: string): boolean {
   return executionOf(process, nodePid) === execution;
 }
 
 /**
- * The execution that has started it, by what stands in its environment. Another cluster may have a node on the same machine, and
- * give the same ids.
+ * Returns the execution that started a process, based on its environment. The node's PID must match too, because a node
+ * of another cluster on the same machine may use the same IDs.
  */
 export function executionOf(process: ProcessFacts, nodePid: string): string | undefined {
   const marks = marksOf.get(process) ?? readMarks(process.pid);
@@ -66,12 +66,12 @@ export function executionOf(process: ProcessFacts, nodePid: string): string | un
   return marks.get('CARILLON_NODE_PID') === nodePid ? marks.get('CARILLON_EXECUTION') : undefined;
 }
 
-/** Reading a file for each process takes long, and many runs may ask about one list. */
+/** Cached because reading a file per process is slow, and many runs may query the same list. */
 const marksOf = new WeakMap<ProcessFacts, ReadonlyMap<string, string>>();
 
 /**
- * The memory of all together. Pages that several share, as workers after a fork do, count once. The kernel takes long to add those
- * up, so it is asked only if the simple sum is above `enoughBytes`.
+ * Returns the total memory of the processes, counting shared pages once. That figure (PSS) is expensive, so it is read
+ * only if the plain sum exceeds `enoughBytes`.
  */
 export function memoryBytesOf(processes: readonly ProcessFacts[], enoughBytes: number): number {
   const sum = (bytesOf: (process: ProcessFacts) => number) => processes.reduce((total, one) => total + bytesOf(one), 0);
@@ -79,7 +79,7 @@ export function memoryBytesOf(processes: readonly ProcessFacts[], enoughBytes: n
   return residentBytes <= enoughBytes ? residentBytes : sum((one) => shareBytes(one.pid) ?? residentBytesOf(one.pid));
 }
 
-/** Undefined for a process of another user, before Linux 4.14, and for one that has ended since it was listed. */
+/** Returns the PSS, or undefined for another user's process, one that has exited, or before Linux 4.14. */
 function shareBytes(pid: number): number | undefined {
   try {
     const [, kib] = /^Pss:\s+([0-9]+) kB$/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'latin1')) ?? [];
@@ -89,35 +89,35 @@ function shareBytes(pid: number): number | undefined {
   }
 }
 
-/** As it is now: what ended after it was listed has no memory any more. */
+/** Rereads the value: a process that has exited since it was listed uses no memory. */
 function residentBytesOf(pid: number): number {
   return readProcess(pid)?.residentBytes ?? 0;
 }
 
-/** For `oom_score_adj`: half of the memory that there is, added to the process's own when the kernel looks for the largest. */
+/** `oom_score_adj` for jobs: the OOM killer adds half of total memory to their usage. */
 export const JOB_OOM_SCORE = 500;
 
-/** If memory runs out, the kernel ends this process and its later children before the node. */
+/** Makes the OOM killer choose this process and its future children before the node. */
 export function endBeforeNode(pid: number): void {
   try {
     writeFileSync(`/proc/${pid}/oom_score_adj`, String(JOB_OOM_SCORE));
   } catch {
-    // The process has ended, had a higher score already, or runs on another system than Linux.
+    // The process has exited, already had a higher score, or this is not Linux.
   }
 }
 
-/** Whether a process of a run has a pipe open that takes the run's output. */
+/** Whether the process has a run's output pipe open. */
 export function holdsOutput(pid: number): boolean {
   try {
     const directory = `/proc/${pid}/fd`;
     return readdirSync(directory).some((file) => isOutputPipe(readlinkSync(`${directory}/${file}`)));
   } catch {
-    // It has ended, or belongs to another user.
+    // The process has exited or belongs to another user.
     return false;
   }
 }
 
-/** Also one of another user, which may not be signalled. */
+/** Also true for another user's process, which cannot be signalled. */
 export function isThere(pid: number): boolean {
   try {
     return process.kill(pid, 0);
@@ -126,13 +126,13 @@ export function isThere(pid: number): boolean {
   }
 }
 
-/** False if there is no such process or group (negative pid) any more. */
+/** Signals a process, or a group if `pid` is negative. Returns false on failure. */
 export function signal(pid: number, name: NodeJS.Signals): boolean {
   try {
     process.kill(pid, name);
     return true;
   } catch {
-    // ESRCH: gone already. EPERM: it has changed its user, and is out of our hands.
+    // ESRCH: already gone. EPERM: it has changed its user and is out of reach.
     return false;
   }
 }
@@ -148,16 +148,16 @@ function readMarks(pid: number): ReadonlyMap<string, string> {
     const marks = rows.filter((row) => row.startsWith('CARILLON_'));
     return new Map(marks.map((row) => [row.slice(0, row.indexOf('=')), row.slice(row.indexOf('=') + 1)]));
   } catch {
-    // It ended, or belongs to another user.
+    // The process has exited or belongs to another user.
     return new Map();
   }
 }
 
-/** Undefined where there is no such process, or no /proc. */
+/** Returns undefined if there is no such process, or no /proc. */
 export function readProcess(pid: number): ProcessFacts | undefined {
   try {
     const text = readFileSync(`/proc/${pid}/stat`, 'latin1');
-    // The name in brackets may hold blanks and brackets; what follows the last one is numbers.
+    // The name may contain spaces and parentheses, so split after the last `)`.
     const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
     return {
       pid,
@@ -171,22 +171,22 @@ export function readProcess(pid: number): ProcessFacts | undefined {
       residentBytes: Number(fields[21]) * PAGE_BYTES,
     };
   } catch {
-    // It ended between the two reads.
+    // The process has exited.
     return undefined;
   }
 }
 
-/** Key of the page size among the pairs of numbers that the kernel hands to each process (`man 3 getauxval`). */
+/** Key of the page size in the auxiliary vector (`man 3 getauxval`). */
 const AT_PAGESZ = 6n;
 const USUAL_BYTES = 4_096;
 
-/** What the kernel calls a page when it counts memory: 4 KiB on most machines, 16 or 64 KiB on some of ARM and POWER. */
+/** The kernel's page size: 4 KiB on most machines, 16 or 64 KiB on some ARM and POWER systems. */
 export const PAGE_BYTES = pageBytesOf(readPairs());
 
 export function pageBytesOf(pairs: Uint8Array): number {
   const numbers = new BigUint64Array(Uint8Array.from(pairs).buffer);
   const place = numbers.findIndex((key, index) => index % 2 === 0 && key === AT_PAGESZ);
-  // Systems of 32 bits have shorter pairs, in which nothing is found, and pages of 4 KiB.
+  // 32-bit systems have shorter entries, so the lookup fails; they use 4 KiB pages.
   return place < 0 ? USUAL_BYTES : Number(numbers[place + 1]);
 }
 
@@ -194,7 +194,7 @@ function readPairs(): Uint8Array {
   try {
     return readFileSync('/proc/self/auxv');
   } catch {
-    // No Linux: memory is not counted in pages there.
+    // Not Linux, so the page size is not needed.
     return new Uint8Array();
   }
 }

@@ -1,9 +1,9 @@
 /**
- * An executor that runs its attempts in a child process: started on first use, restarted (with backoff) when it dies.
- * Every attempt that is given ends exactly once, whatever becomes of the process. An adapter.
+ * An executor that runs its attempts in a child process, the run host. The host starts on first use and restarts with
+ * backoff if it dies. Every attempt ends exactly once, whatever happens to the process.
  *
- *   task ─► list per turn ─IPC─► host process ─IPC─► ended
- *                                    └ exits: all that it had ends as failed, `run host died`
+ *  task ─► batch per turn ─IPC─► host process ─IPC─► ended
+ *                                     └ exits: its attempts fail with `run host died`
  */
 import type { ChildProcess } from 'node:child_process';
 import { fork } from 'node:child_process';
@@ -16,55 +16,55 @@ import { directoryInstead } from './system-directory.ts';
 import { toMachineMs } from './system-machine-clock.ts';
 import { isStartedBy, listProcesses, readProcess, signal } from './system-processes.ts';
 
-/** What each executor of user work is told by its node. */
+/** Options shared by all executors that run user code. */
 export interface UserWorkOptions {
-  /** The node's own environment: a job gets PATH, HOME, LANG and TZ of it, or everything with `inheritEnvironment`. */
+  /** The node's environment. Jobs inherit PATH, HOME, LANG and TZ, or everything with `inheritEnvironment`. */
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly inheritEnvironment: boolean;
-  /** Of jobs. Default 0. */
+  /** Niceness of jobs. Default 0. */
   readonly niceness?: number;
   readonly log: Log;
 }
 
 export interface RunHostOptions<Work> {
-  /** For messages: `shell host`. */
+  /** Name for log messages, such as `shell host`. */
   readonly name: string;
   readonly entry: URL;
-  /** Of the entry; the first is the niceness. */
+  /** Arguments for the entry module. The first is the niceness. */
   readonly args: readonly (string | number)[];
   readonly execArgv: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
-  /** Above it the process is killed, with all that it runs; null where memory is the children's. */
+  /** Above this, the host is killed with all its work. Null if the work runs in child processes. */
   readonly residentBytesMax: number | null;
-  /** Whether what runs goes on when the node is gone, for its next start. Default: it does not. */
+  /** Whether running work survives a restart of the node. Default: false. */
   readonly outlives?: boolean;
-  /** What the process is told of an attempt; a text says why it cannot be run. */
+  /** Converts a task to the host's work item, or returns an error message. */
   readonly workOf: (task: Task) => Work | string;
   readonly log: Log;
 }
 
 /**
- * A host lets these signals pass before it takes any work. One that died of them had begun nothing: Ctrl-C reaches all processes
- * of a terminal, and a new one before it has left the terminal's group.
+ * A host ignores these signals before it accepts work, so one that died of them had started nothing. This happens when
+ * Ctrl-C reaches a new host before it has left the terminal's process group.
  */
 const STARTING: ReadonlySet<string> = new Set(['SIGINT', 'SIGTERM']);
-/** Work that may wait while a host that keeps dying is held back. */
+/** Limit on active attempts, which pile up while a crashing host is in backoff. */
 const WAITING_MAX = 10_000;
-/** Questions for parts of outputs that are not answered yet. */
+/** Limit on pending output reads. */
 const QUESTIONS_MAX = 10_000;
 const BACKOFF_MS = 250;
 const BACKOFF_MS_MAX = 30_000;
-/** A host that lived so long has recovered. */
+/** A host that lives this long resets the backoff. */
 const HEALTHY_MS = 60_000;
 const WATCH_MS = 250;
 const CLOSE_GRACE_MS = 10_000;
 
 export class RunHost<Work extends object> implements Executor {
   readonly #options: RunHostOptions<Work>;
-  /** Which files this node was started from. */
+  /** Identifies the entry file at startup, to detect an in-place upgrade. */
   readonly #program: string;
   readonly #running = new Map<string, (ending: Ending) => void>();
-  /** Leaders of process groups, by execution. */
+  /** Process group leaders by execution. */
   readonly #groups = new Map<string, number>();
   readonly #questions = new Map<number, (part: OutputPart | null) => void>();
   #lastQuestion = 0;
@@ -75,7 +75,7 @@ export class RunHost<Work extends object> implements Executor {
   #heldUntilMs = 0;
   #holdTimer: NodeJS.Timeout | null = null;
   #outgoing: (ToHost<Work> | ToAfterlife)[] = [];
-  /** Said to the present process, of which nothing was heard yet. */
+  /** Messages sent to the current process before its first response. */
   #unanswered: (ToHost<Work> | ToAfterlife)[] = [];
   #isHeard = false;
   #deathReason = 'run host died';
@@ -86,7 +86,7 @@ export class RunHost<Work extends object> implements Executor {
     this.#program = identityOf(options.entry);
   }
 
-  /** Of the process that runs now, for tests and operators. */
+  /** The current host process, for tests and operators. */
   get pid(): number | undefined {
     return this.#process?.pid;
   }
@@ -97,7 +97,7 @@ export class RunHost<Work extends object> implements Executor {
     if (this.#isClosed) return this.#refuse(ended, 'run host closed');
     if (this.#running.size >= WAITING_MAX) return this.#refuse(ended, 'run host overloaded');
     this.#running.set(task.execution, ended);
-    // Before any work, and one for all of this turn.
+    // Send the lease ahead of the work, once per batch.
     if (this.#outgoing.length === 0 && this.#kept !== null) this.#send(this.#kept);
     this.#send({ type: 'work', work });
   }
@@ -122,7 +122,7 @@ export class RunHost<Work extends object> implements Executor {
     if (this.#options.outlives === true && this.#process !== null) this.#send({ type: 'stored', executions });
   }
 
-  /** What runs goes on without this node, which hears no more of it. Gives the executions. To be called before `close`. */
+  /** Detaches running work and returns its executions, whose endings are no longer reported. Call before `close`. */
   leave(): readonly string[] {
     const child = this.#process;
     if (this.#options.outlives !== true || child === null) return [];
@@ -137,7 +137,7 @@ export class RunHost<Work extends object> implements Executor {
     return left;
   }
 
-  /** Closing the channel tells the host to end what it runs and exit. */
+  /** Closes the channel, which makes the host terminate its work and exit. */
   async close(): Promise<void> {
     this.#isClosed = true;
     if (this.#holdTimer !== null) clearTimeout(this.#holdTimer);
@@ -170,7 +170,7 @@ export class RunHost<Work extends object> implements Executor {
     const list = this.#outgoing;
     this.#outgoing = [];
     if (!this.#isHeard) this.#unanswered.push(...list);
-    // A failed send means that the process is about to exit, which ends all that it had.
+    // A failed send means that the process is about to exit, which ends all its attempts.
     child.send(list, () => {});
   }
 
@@ -190,7 +190,7 @@ export class RunHost<Work extends object> implements Executor {
     try {
       child = this.#fork();
     } catch (error) {
-      // E.g. too little memory.
+      // For example, out of memory.
       this.#onGone(null, String(error));
       return null;
     }
@@ -198,7 +198,7 @@ export class RunHost<Work extends object> implements Executor {
     child.on('message', (list) => this.#onMessages(list as readonly FromHost[]));
     child.on('error', (error) => this.#onGone(child, String(error)));
     child.on('exit', (code, signal) => this.#onGone(child, signal ?? `exit status ${code}`));
-    // Too many open files, say: it has no channel then, and its `error` follows.
+    // The fork failed (too many open files, for example): there is no channel, and `error` follows.
     if (child.pid === undefined) return null;
     if (this.#options.residentBytesMax !== null) this.#watch(child, this.#options.residentBytesMax);
     return child;
@@ -216,10 +216,10 @@ export class RunHost<Work extends object> implements Executor {
       ...(directory === null ? {} : { cwd: directory }),
       execArgv: [...execArgv],
       env: environment,
-      // In a session of its own, so that the system shares processors between the node and user work, not among all threads.
+      // In its own session, so that the kernel shares CPU between the node and user work rather than among all threads.
       detached: true,
       serialization: 'advanced',
-      // Whoever reads the node's errors waits for their end, and a host must not die of it when nobody reads them.
+      // A host that outlives the node must not keep its stderr open, or die when the reader closes it.
       stdio: ['ignore', 'ignore', outlives ? 'ignore' : 'inherit', 'ipc'],
     });
   }
@@ -256,7 +256,7 @@ export class RunHost<Work extends object> implements Executor {
       const lifeMs = performance.now() - this.#startedAtMs;
       this.#deathsInARow = lifeMs > HEALTHY_MS ? 1 : this.#deathsInARow + 1;
       const backoffMs = Math.min(BACKOFF_MS * 2 ** (this.#deathsInARow - 1), BACKOFF_MS_MAX);
-      // The first death is taken for bad luck.
+      // Restart immediately after the first crash.
       this.#heldUntilMs = this.#deathsInARow === 1 ? 0 : performance.now() + backoffMs;
       this.#options.log.warn(`${this.#options.name} is gone: ${this.#deathReason}`, {
         how,
@@ -272,10 +272,10 @@ export class RunHost<Work extends object> implements Executor {
   #endAll(reason: string): void {
     for (const answer of this.#questions.values()) answer(null);
     this.#questions.clear();
-    // Nobody watches over them any more.
+    // Nothing supervises these processes any more.
     for (const pid of this.#groups.values()) signal(-pid, 'SIGKILL');
     this.#groups.clear();
-    // Those that had just begun, or have left their group.
+    // Also kill processes that have just started or have left their group.
     const executions = [...this.#running.keys()];
     const processes = executions.length === 0 ? [] : listProcesses();
     for (const one of processes) {
@@ -286,7 +286,7 @@ export class RunHost<Work extends object> implements Executor {
     for (const ended of all) ended(failedEnding(reason));
   }
 
-  /** The last line of defence: hosts look after their memory themselves, and sooner. */
+  /** A last resort: hosts enforce their own memory limit earlier. */
   #watch(child: ChildProcess, residentBytesMax: number): void {
     const timer = setInterval(() => {
       const { residentBytes = 0 } = readProcess(child.pid ?? 0) ?? {};
@@ -299,7 +299,7 @@ export class RunHost<Work extends object> implements Executor {
   }
 }
 
-/** Of a file, until another one takes its name; '' where there is none. */
+/** Returns a string that changes when the file is replaced; empty if the file is missing. */
 function identityOf(file: URL): string {
   const facts = statSync(file, { throwIfNoEntry: false });
   return facts === undefined ? '' : `${facts.dev} ${facts.ino} ${facts.mtimeMs}`;

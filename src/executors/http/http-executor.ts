@@ -14,15 +14,12 @@ import { retryOfAnswer } from './system-answer-retry.ts';
 import { HttpAgents, type HttpAgentsOptions } from './system-http-agents.ts';
 import { BODY_START_BYTES, BodyStart, matchesBody, readBody } from './system-http-body.ts';
 
-/** Bytes of a response that are read; what comes behind is neither kept nor waited for. */
+/** Maximum response size. The rest is neither kept nor waited for. */
 const BODY_BYTES_MAX = 16 * 1024 * 1024;
-/** So long may the body of a redirect be for its connection to be worth keeping. */
+/** A redirect body up to this size is drained so that its connection can be reused. */
 const REDIRECT_BYTES_MAX = 2 * 1024;
 
-/**
- * Makes one HTTP request per attempt, and those that redirects lead to, over connections that are used again. It runs
- * in the node's own process.
- */
+/** Makes one HTTP request per attempt, following redirects and reusing connections. Runs in the node's own process. */
 export class HttpExecutor implements Executor {
   readonly #running = new Map<string, Exchange>();
   readonly #readers = new TailReaders((execution) => this.#running.get(execution)?.tail);
@@ -65,29 +62,29 @@ export class HttpExecutor implements Executor {
   }
 }
 
-/** Unless the job says where it belongs. */
+/** Adds the `traceparent` header unless the job sets it. */
 function withTrace(options: HttpOptions, traceparent: string | undefined): HttpOptions {
   const { headers } = options;
   if (traceparent === undefined || headers.some(([name]) => name.toLowerCase() === 'traceparent')) return options;
   return { ...options, headers: [...headers, ['traceparent', traceparent]] };
 }
 
-/** One request, those that it is sent on to, and what comes back in the end; ends once, never from within the constructor. */
+/** One request with its redirects and final response. Calls `ended` exactly once, never from the constructor. */
 class Exchange {
   readonly #options: HttpOptions;
   readonly #agents: HttpAgents;
   readonly tail: Tail;
   readonly #mask: Mask;
   readonly #ended: (ending: Ending) => void;
-  /** One for all requests: the time limit is that of the whole attempt. */
+  /** Shared by all requests, because the timeout applies to the whole attempt. */
   readonly #deadline: AbortSignal;
   readonly #bodyStart = new BodyStart(BODY_START_BYTES);
   #bodyBytes = 0;
   #ask: Ask;
   #asks = 0;
-  /** The one that counts; what is heard of an earlier one does not matter any more. */
+  /** The current request. Events from earlier ones are ignored. */
   #request: ClientRequest | null = null;
-  /** Its answer, once that has begun. */
+  /** The current response, once its headers have arrived. */
   #response: IncomingMessage | null = null;
   #isCancelled = false;
   #isOver = false;
@@ -113,7 +110,7 @@ class Exchange {
     this.#request?.destroy();
   }
 
-  /** `isNew`: over a new connection. */
+  /** `isNew` forces a new connection. */
   #send(ask: Ask, isNew = false): void {
     this.#ask = ask;
     this.#asks += 1;
@@ -127,7 +124,7 @@ class Exchange {
     } catch (error) {
       this.#request = null;
       this.#say(`http: ${messageOf(error)}\n`);
-      // Never from within `start`.
+      // `ended` must not be called from within `start`.
       return queueMicrotask(() => this.#end('failed', 'bad configuration'));
     }
     this.#request = request;
@@ -162,7 +159,7 @@ class Exchange {
 
   #read(response: IncomingMessage, status: number): void {
     const onBytes = (bytes: Buffer): void => {
-      // What was unpacked already still comes.
+      // Data that was already decompressed may still arrive.
       if (this.#isOver) return;
       this.tail.write(bytes);
       this.#bodyBytes += bytes.length;
@@ -209,9 +206,9 @@ class Exchange {
       this.#sayFault(`no whole answer within ${this.#options.timeoutMs / 1_000} s`);
       return this.#end('timed-out', `time limit of ${this.#options.timeoutMs} ms`);
     }
-    // The whole answer is here and is being read. What broke is the connection behind it, or bytes that belong to nothing.
+    // The response is complete; the error concerns only the connection or trailing bytes.
     if (this.#response?.complete) return;
-    // Its server has closed a connection that nobody had used for a while.
+    // The server closed an idle keep-alive connection, so retry on a new one.
     if (request.reusedSocket && this.#response === null && isRepeatable(this.#ask)) {
       this.#asks -= 1;
       return this.#send(this.#ask, true);
@@ -219,7 +216,7 @@ class Exchange {
     this.#onUnreadable(error);
   }
 
-  /** The whole answer has come, but cannot be unpacked: the request is done, and the status says how. */
+  /** The response cannot be decompressed. The request did complete, so its status decides the outcome. */
   #onPacked(status: number, error: Error): void {
     if (this.#isOver) return;
     this.#say(`\nhttp: the rest of the answer is left out, since it cannot be unpacked: ${messageOf(error)}\n`);
@@ -238,7 +235,7 @@ class Exchange {
     this.#ended(endingOf(this.tail.end(), { outcome, reason, ...said }, this.#mask));
   }
 
-  /** With the address, but without its path and login, which may be secrets. */
+  /** Includes only the origin, because the path and credentials may be secret. */
   #sayFault(text: string): void {
     this.#say(`http: ${this.#ask.method} ${this.#ask.url.origin}: ${text}\n`);
   }

@@ -1,22 +1,19 @@
-/**
- * A request, and what is asked next when an answer says that the thing is elsewhere: as Go's client does, since Dkron's
- * jobs count on it. Pure.
- */
+/** Redirect handling. It matches Go's HTTP client, because jobs migrated from Dkron rely on that. */
 import type { HttpOptions } from '../../jobs/options/http-options.ts';
 
-/** One request, of perhaps several of an attempt. */
+/** One request in a chain of redirects. */
 export type Ask = Pick<HttpOptions, 'method' | 'url' | 'headers' | 'body'>;
 
 export type Next =
   | { readonly type: 'ask'; readonly ask: Ask }
-  /** This answer is the one that counts. */
+  /** This response is final. */
   | { readonly type: 'answer' }
   | { readonly type: 'fault'; readonly text: string };
 
-/** Requests of one attempt, the first among them. */
+/** Maximum requests per attempt, including the first. */
 export const ASKS_MAX = 10;
 
-/** `asks`: how many were made, this one among them. `first` is where the first of them went. */
+/** `asks` is the number of requests made, including this one. `first` is the original URL. */
 export function nextAsk(ask: Ask, first: URL, asks: number, status: number, location: string | undefined): Next {
   if (!REDIRECTS.has(status) || location === undefined || location === '') return { type: 'answer' };
   if (asks >= ASKS_MAX) return { type: 'fault', text: `stopped after ${ASKS_MAX} requests, each sent on to another` };
@@ -29,7 +26,7 @@ export function nextAsk(ask: Ask, first: URL, asks: number, status: number, loca
   }
   const keepsBody = REDIRECTS_WITH_BODY.has(status);
   const method = keepsBody || ask.method === 'HEAD' ? ask.method : 'GET';
-  // Headers are taken from the request before, so what was left out once stays out.
+  // Headers are copied from the previous request, so one that was dropped stays dropped.
   const headers = ask.headers.filter(([header]) => {
     const name = header.toLowerCase();
     if (name === 'host') return url.host === ask.url.host;
@@ -39,12 +36,12 @@ export function nextAsk(ask: Ask, first: URL, asks: number, status: number, loca
   return { type: 'ask', ask: { method, url, headers, body: keepsBody ? ask.body : '' } };
 }
 
-/** It only reads, so nothing is done twice where nobody knows whether it was heard. */
+/** True for read-only methods, which are safe to resend when delivery is uncertain. */
 export function isRepeatable({ method }: Ask): boolean {
   return READING.has(method.toUpperCase());
 }
 
-/** The same host or one below it, whatever the port. */
+/** True for the same host or a subdomain, on any port. */
 function isWithin(host: string, parent: string): boolean {
   return host === parent || host.endsWith(`.${parent}`);
 }

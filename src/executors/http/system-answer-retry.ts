@@ -9,7 +9,7 @@ interface AnswerHeaders {
   readonly 'carillon-retry'?: string | string[] | undefined;
 }
 
-/** When a server that has not done its work wants to be asked again; undefined: it does not say. */
+/** Returns the retry instruction in a response's headers, or undefined if there is none. */
 export function retryOfAnswer(status: number, headers: AnswerHeaders): SaidRetry | undefined {
   const said = readSaidRetry(headers['carillon-retry']);
   if (said !== undefined || !BUSY.has(status)) return said;

@@ -9,24 +9,26 @@ import { ADDRESS_MS, fileStamp, trustedAuthorities } from '../../base/system-out
 import type { TlsOptions } from '../../jobs/options/http-options.ts';
 import { type Ask, isRepeatable } from './http-redirect.ts';
 
-/** Connections that may stay open to one host. */
+/** Idle connections kept per host. */
 const IDLE_SOCKETS_MAX = 16;
-/** So long they stay without a request. A firewall forgets them later than that, and says so to nobody. */
+/** Idle timeout, shorter than the time after which firewalls silently drop connections. */
 const IDLE_MS = 30_000;
-/** TLS options that differ, each with an agent of its own. Of one that is forgotten what is under way goes on, and idle connections end. */
+/**
+ * One agent per distinct set of TLS options. An evicted agent finishes its requests, and its idle connections expire.
+ */
 const TLS_AGENTS_MAX = 64;
-/** What Go's client takes. Node's own 16 KiB are too few for some cookies and policies. */
+/** Go's limit. Node's default of 16 KiB is too small for some cookies and policies. */
 const HEADER_BYTES_MAX = 10 * 1024 * 1024;
 
 export interface HttpAgentsOptions {
-  /** For requests whose job names none. Default `carillon`. */
+  /** Used unless the job sets its own. Default `carillon`. */
   readonly userAgent?: string;
   readonly idleMs?: number;
 }
 
 /**
- * Requests over connections that are used again. Their server may close one just as the next request is sent on it, and
- * nobody knows then whether that was heard. So what does something gets a connection of its own.
+ * Connection pools for HTTP jobs. A server may close a pooled connection just as a request is sent, leaving it unclear
+ * whether the request arrived, so requests with side effects always get their own connection.
  */
 export class HttpAgents {
   readonly #userAgent: string;
@@ -38,14 +40,11 @@ export class HttpAgents {
   constructor({ userAgent = 'carillon', idleMs = IDLE_MS }: HttpAgentsOptions) {
     this.#userAgent = userAgent;
     this.#idleMs = idleMs;
-    // The agent closes by its `timeout` only what no request has; one that waits for its answer hears of it, and goes on.
+    // The agent's `timeout` closes only idle sockets; requests awaiting a response continue.
     this.#plain = new http.Agent({ keepAlive: true, maxFreeSockets: IDLE_SOCKETS_MAX, timeout: idleMs });
   }
 
-  /**
-   * Throws where a file of the TLS options cannot be read, or a header cannot be sent. `isNew`: over a new connection, in
-   * any case.
-   */
+  /** Throws if a TLS file is unreadable or a header is invalid. `isNew` forces a new connection. */
   open(ask: Ask, tls: TlsOptions, signal: AbortSignal, isNew: boolean): ClientRequest {
     const isOnce = isNew || !isRepeatable(ask);
     const { method, url } = ask;
@@ -54,7 +53,7 @@ export class HttpAgents {
       headers: sentHeaders(ask, this.#userAgent),
       signal,
       maxHeaderSize: HEADER_BYTES_MAX,
-      // Many small servers end their lines with a bare line feed, or say twice how long their answer is.
+      // Many small servers end lines with a bare LF or send the length twice.
       insecureHTTPParser: true,
       autoSelectFamilyAttemptTimeout: ADDRESS_MS,
     };
@@ -64,7 +63,7 @@ export class HttpAgents {
     setLast(this.#tls, key, agent, TLS_AGENTS_MAX);
     const { rejectUnauthorized, secureContext } = agent.options;
     const connection = isOnce ? { agent: false, rejectUnauthorized, secureContext } : { agent };
-    // Else Node takes the name from the `Host` header, which may be that of a virtual host that has no certificate.
+    // Otherwise Node derives SNI from the `Host` header, which may be a virtual host without a certificate.
     const servername = isIP(url.hostname.replace(/^\[|\]$/g, '')) === 0 ? { servername: url.hostname } : {};
     return httpsRequest(url, { ...options, ...servername, ...connection });
   }
@@ -75,7 +74,7 @@ export class HttpAgents {
   }
 }
 
-/** Another one after a change of any file, so that renewed certificates are taken. */
+/** The key changes whenever a file does, so that renewed certificates are picked up. */
 function tlsKey(tls: TlsOptions): string {
   const { rootsFile, certificateFile, keyFile } = tls;
   const stamps = [rootsFile, certificateFile, keyFile].map((path) => (path === '' ? '' : fileStamp(path)));
@@ -88,10 +87,10 @@ function tlsAgent(tls: TlsOptions, idleMs: number): HttpsAgent {
     maxFreeSockets: IDLE_SOCKETS_MAX,
     timeout: idleMs,
     rejectUnauthorized: tls.verifyPeer,
-    // Made once: reading all authorities takes some 30 ms.
+    // Created once, because loading all CAs takes about 30 ms.
     secureContext: createSecureContext({
       ca: tls.rootsFile === '' ? trustedAuthorities().certificates : readFileSync(tls.rootsFile),
-      // As for Go and curl: the file may hold the certificate of the server itself, or of an authority below the root.
+      // As in Go and curl, the file may contain the server's own certificate or an intermediate CA.
       allowPartialTrustChain: true,
       ...(tls.certificateFile === '' ? {} : { cert: readFileSync(tls.certificateFile) }),
       ...(tls.keyFile === '' ? {} : { key: readFileSync(tls.keyFile) }),
@@ -99,7 +98,7 @@ function tlsAgent(tls: TlsOptions, idleMs: number): HttpsAgent {
   });
 }
 
-/** Those of the job, and those that Go's client and curl add. */
+/** Returns the job's headers plus the defaults that Go's client and curl add. */
 function sentHeaders({ method, headers, body }: Ask, userAgent: string): Record<string, string | string[]> {
   const sent = new Map<string, { readonly name: string; readonly values: string[] }>();
   for (const [name, value] of headers) {
@@ -114,7 +113,7 @@ function sentHeaders({ method, headers, body }: Ask, userAgent: string): Record<
     if (!sent.has(key)) sent.set(key, { name, values: [value] });
   };
   add('User-Agent', userAgent);
-  // Part of a packed body cannot be unpacked.
+  // A partial compressed body cannot be decompressed.
   if (method !== 'HEAD' && !sent.has('range')) add('Accept-Encoding', 'gzip');
   if (body !== '') add('Content-Length', String(Buffer.byteLength(body)));
   return Object.fromEntries(
@@ -122,7 +121,7 @@ function sentHeaders({ method, headers, body }: Ask, userAgent: string): Record<
   );
 }
 
-/** Said by the body that is sent, whatever a job says: copied from a browser or from another body, they are wrong. */
+/** Always derived from the actual body. Values copied into a job from a browser or another request would be wrong. */
 const OF_LENGTH: ReadonlySet<string> = new Set(['content-length', 'transfer-encoding', 'trailer']);
-/** Servers refuse a request that has two of them. */
+/** Servers reject duplicates of these headers. */
 const ONCE: ReadonlySet<string> = new Set(['host', 'user-agent', 'content-type', 'authorization']);

@@ -6,11 +6,11 @@ import type { Pattern } from '../../jobs/go-pattern.ts';
 export interface BodyReader {
   readonly onBytes: (bytes: Buffer) => void;
   readonly onEnd: () => void;
-  /** It was packed, and cannot be unpacked. What breaks the connection is heard from the request. */
+  /** Called if decompression fails. Connection errors are reported on the request instead. */
   readonly onUnreadable: (error: Error) => void;
 }
 
-/** Reads the body of an answer as it was before its server packed it. */
+/** Reads a response body, decompressing it if necessary. */
 export function readBody(response: IncomingMessage, { onBytes, onEnd, onUnreadable }: BodyReader): void {
   const unpacker = UNPACKERS.get(response.headers['content-encoding']?.toLowerCase() ?? '')?.();
   if (unpacker === undefined) {
@@ -21,12 +21,12 @@ export function readBody(response: IncomingMessage, { onBytes, onEnd, onUnreadab
   response.once('data', () => {
     isEmpty = false;
   });
-  // An answer without a body, such as one to HEAD, still names its encoding.
+  // A response without a body, such as one to HEAD, may still declare an encoding.
   unpacker.on('error', (error) => (isEmpty ? onEnd() : onUnreadable(error)));
   response.pipe(unpacker).on('data', onBytes).on('end', onEnd);
 }
 
-/** We ask for gzip alone, as Go does; the others come where a job has asked for them. */
+/** Like Go, we request only gzip by default. A job may request the others. */
 const UNPACKERS = new Map([
   ['gzip', createGunzip],
   ['x-gzip', createGunzip],
@@ -34,7 +34,7 @@ const UNPACKERS = new Map([
   ['br', createBrotliDecompress],
 ]);
 
-/** The first bytes of a body, for the expression that judges it; what comes behind is not kept. */
+/** Keeps the start of a body for pattern matching and discards the rest. */
 export class BodyStart {
   readonly #bytesMax: number;
   readonly #parts: Uint8Array[] = [];
@@ -47,30 +47,30 @@ export class BodyStart {
   write(bytes: Uint8Array): void {
     const room = this.#bytesMax - this.#bytes;
     if (room <= 0) return;
-    // A copy where it is cut, so that the rest can go.
+    // Copy a truncated chunk so that the rest of it can be freed.
     const part = bytes.length <= room ? bytes : Uint8Array.from(bytes.subarray(0, room));
     this.#parts.push(part);
     this.#bytes += part.length;
   }
 
-  /** A character that was cut in two is left out. */
+  /** Omits a truncated final character. */
   text(): string {
     const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
     return decoder.decode(Buffer.concat(this.#parts), { stream: true });
   }
 }
 
-/** So much of a body is looked at, and so much of it is kept. */
+/** The number of body bytes that are kept and matched. */
 export const BODY_START_BYTES = 64 * 1024;
 
-/** The match runs in the node's own thread, where one that backtracks without end would stop every beat. */
+/** Timeout for a match. It runs on the node's own thread, where catastrophic backtracking would block heartbeats. */
 const MATCH_MS = 50;
 
 const script = new Script('new RegExp(source, flags).test(body)');
-/** One for all: a context costs a millisecond and a heap of its own. Nothing of a job but text gets into it. */
+/** Shared, because each context costs a millisecond and its own heap. Jobs pass only strings into it. */
 let realm: Context | undefined;
 
-/** Whether the start of the body matches; `too-slow` where the expression was ended. */
+/** Returns whether the body matches, or `too-slow` if matching was aborted. */
 export function matchesBody(pattern: Pattern, body: string): boolean | 'too-slow' {
   realm ??= createContext({ source: '', flags: '', body: '' });
   Object.assign(realm, pattern, { body });
@@ -81,7 +81,7 @@ export function matchesBody(pattern: Pattern, body: string): boolean | 'too-slow
   }
 }
 
-/** The limit is one of the machine's time, which passes as well while this process waits for a core: then it tries again. */
+/** The timeout is wall-clock time, so retry if the process was mostly waiting for a CPU. */
 function match(context: Context): boolean | 'too-slow' {
   const began = process.cpuUsage();
   for (;;) {
@@ -90,7 +90,7 @@ function match(context: Context): boolean | 'too-slow' {
     } catch (error) {
       const { user, system } = process.cpuUsage(began);
       const hasHadItsTime = user + system > (1_000 * MATCH_MS) / 2;
-      // Or it has grown too large for the engine, which comes to the same.
+      // An expression too large for the engine is also reported as too slow.
       if (hasHadItsTime || (error as NodeJS.ErrnoException).code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') return 'too-slow';
     }
   }

@@ -1,6 +1,6 @@
 /**
- * The standard output of a program, which may hold messages: lines that are JSON objects with a `type` from the table. All else is
- * output and passes at once. A rule.
+ * Extracts messages from a program's stdout. A message is a line with a JSON object of one of the types below.
+ * Everything else is passed through immediately as output.
  *
  *   {"type": "progress", "percent": 40, "text": "table orders"}
  *   {"type": "output", "text": "copied 3 tables"}
@@ -14,9 +14,9 @@ import { progressOf, progressText, type WorkProgress } from '../../jobs/work-pro
 import type { Ending } from '../executor.ts';
 import { type KeptResult, keepResult, leftOut, NO_RESULT } from '../result-limits.ts';
 
-/** A longer line is output, whatever it says. */
+/** Longer lines are always treated as output. */
 const LINE_BYTES_MAX = 1024 * 1024;
-/** As such a line begins if it has a result. */
+/** Recognises an overlong result line by its start. */
 const LONG_RESULT = /^\{\s*"type"\s*:\s*"result"/;
 const LONG_RESULT_BYTES = 100;
 const LINE_END = 10;
@@ -32,7 +32,7 @@ interface Message {
 export class ProgramMessages {
   readonly #write: (bytes: Uint8Array) => void;
   readonly #onProgress: (progress: WorkProgress) => void;
-  /** The beginning of a line that may be a message. */
+  /** The buffered start of a line that may be a message. */
   #held: Uint8Array[] = [];
   #heldBytes = 0;
   #isLineBegun = false;
@@ -62,9 +62,9 @@ export class ProgramMessages {
     if (passFrom < bytes.length) this.#write(bytes.subarray(passFrom));
   }
 
-  /** What the program has said of its end, once its output is over. */
+  /** Returns what the program reported about its outcome. Call once its output has ended. */
   end(hasSucceeded: boolean): Partial<Ending> {
-    // The last line may lack its end.
+    // The last line may lack a newline.
     if (this.#heldBytes > 0) {
       this.#hold(new Uint8Array(0), true);
       this.#isLineBegun = false;
@@ -91,7 +91,7 @@ export class ProgramMessages {
     if (!isWhole || !this.#heed(messageIn(line), line)) this.#write(line);
   }
 
-  /** False: it is output like any other JSON. */
+  /** Returns false if the line is not a known message. */
   #heed({ type, text, percent, retry }: Message, line: Buffer): boolean {
     switch (type) {
       case 'progress': {
@@ -104,7 +104,7 @@ export class ProgramMessages {
         this.#say(textOf(text));
         return true;
       case 'result':
-        // As it was written: JavaScript would round long numbers.
+        // Keep the original text, because parsing would round large numbers.
         this.#result = keepResult(() => compactJson(membersOf(line.toString()).get('value') ?? 'null'));
         return true;
       case 'error':
@@ -123,10 +123,10 @@ export class ProgramMessages {
   }
 }
 
-/** Without a type where the line is no JSON. */
+/** Returns an empty object if the line is not JSON. */
 function messageIn(line: Buffer): Message {
   try {
-    // It begins with a brace, so it is an object.
+    // The line starts with a brace, so it is an object.
     return JSON.parse(line.toString()) as Message;
   } catch {
     return {};

@@ -7,13 +7,13 @@ import type { Task } from '../executor.ts';
 import type { ChildWork, KeptOutput } from '../hosts/host-protocol.ts';
 import { taskEnvironment, withoutUser } from '../hosts/system-environment.ts';
 
-/** A program of this node that does the work of jobs. */
+/** A custom executor: a program installed on this node. */
 export interface Program extends ProgramManifest {
-  /** Of its manifest: the program starts there. */
+  /** The manifest's directory, in which the program runs. */
   readonly directory: string;
 }
 
-/** The program reads one line of JSON from its standard input. A text says what is wrong with the job's options. */
+/** Builds the child process, which gets one line of JSON on stdin. Returns an error message for invalid options. */
 export function programWorkOf(
   task: Task,
   { words, user, kind, directory }: Program,
@@ -42,7 +42,7 @@ export function programWorkOf(
       processesMax: JOB_DEFAULTS.processes,
       environment: { ...inherited, ...taskEnvironment(task) },
       payload: Buffer.from(`${JSON.stringify(start)}\n`),
-      // Errors must not stand within a message.
+      // Keep stderr from interleaving with messages.
       isSplit: true,
     },
   };

@@ -13,7 +13,7 @@ const MANIFEST = /^([a-z0-9][a-z0-9_-]{0,63})\.json$/;
 const MANIFEST_BYTES_MAX = 256 * 1024;
 const PROGRAMS_MAX = 100;
 
-/** The programs that a node has, by the names of their manifests. One that cannot be read is left out, and the log says why. */
+/** Loads the custom executors, keyed by manifest name. Invalid manifests are logged and skipped. */
 export function readPrograms(directory: string, log: Log): ReadonlyMap<string, Program> {
   const programs = new Map<string, Program>();
   if (directory === '') return programs;
@@ -27,7 +27,7 @@ export function readPrograms(directory: string, log: Log): ReadonlyMap<string, P
   return programs;
 }
 
-/** Whether the program itself is on this machine: a server without it can check the options of jobs all the same. */
+/** Whether the program is installed. A server with only the manifest can still validate job options. */
 export function isThere({ words, directory }: Program): boolean {
   return findProgram(words[0], process.env['PATH'] ?? '', directory) !== undefined;
 }
@@ -44,7 +44,7 @@ function manifestsIn(folder: string, log: Log): readonly string[] {
   }
 }
 
-/** A text says why not. */
+/** Returns an error message on failure. */
 function readProgram(directory: string, name: string): Program | string {
   if (Object.hasOwn(EXECUTORS, name)) return `Carillon has an executor ${name} of its own: choose another name`;
   const file = join(directory, `${name}.json`);

@@ -5,10 +5,10 @@ import { type RefusalReason, UNKNOWN_FINISH } from '../../jobs/execution.ts';
 import type { Ending } from '../executor.ts';
 import type { Finish } from '../protocol.ts';
 
-/** Output up to this size travels with the finish itself. A longer one also goes to the output store, as does one that is not UTF-8. */
+/** Output up to this size is sent inline with the finish. Longer or non-UTF-8 output also goes to the output store. */
 export const FINISH_TAIL_BYTES = 4 * 1024;
 
-/** It ran, and this is how it ended. */
+/** The finish of an attempt that ran. */
 export function finishOfEnding(
   execution: string,
   { output, ...how }: Ending,
@@ -25,17 +25,17 @@ export function finishOfEnding(
   };
 }
 
-/** It never started here, and never will. */
+/** The finish of an attempt that never started on this node and never will. */
 export function refusedFinish(execution: string, reason: RefusalReason, nowMs: number): Finish {
   return { ...UNKNOWN_FINISH, execution, outcome: 'refused', reason, finishedAtMs: nowMs };
 }
 
-/** Cancelled before it started. */
+/** The finish of an attempt that was cancelled before it started. */
 export function cancelledFinish(execution: string, nowMs: number): Finish {
   return { ...UNKNOWN_FINISH, execution, outcome: 'cancelled', finishedAtMs: nowMs };
 }
 
-/** It cannot be run here at all; the text says why, for people. */
+/** The finish of an attempt that cannot run on this node. `text` becomes its output. */
 export function impossibleFinish(
   execution: string,
   { reason, text }: { readonly reason: string; readonly text: string },
@@ -45,7 +45,7 @@ export function impossibleFinish(
   return { ...UNKNOWN_FINISH, execution, outcome: 'failed', reason, finishedAtMs: nowMs, ...output };
 }
 
-/** It may have run; what became of it is not known. */
+/** The finish of an attempt that may have run but whose outcome is unknown. */
 export function lostFinish(
   { execution, startedAtMs }: Pick<Finish, 'execution' | 'startedAtMs'>,
   reason: string,
@@ -54,14 +54,13 @@ export function lostFinish(
   return { ...UNKNOWN_FINISH, execution, outcome: 'lost', reason, startedAtMs, finishedAtMs: nowMs };
 }
 
-/** The last bytes as text, from the start of a character on; what is not UTF-8 becomes U+FFFD. */
+/** Decodes the last bytes, starting at a character boundary. Invalid UTF-8 becomes U+FFFD. */
 export function tailText(output: Uint8Array, bytesMax: number): string {
   const last = output.subarray(Math.max(0, output.length - bytesMax));
   const cut = last.length < output.length ? continuationBytes(last) : 0;
   return Buffer.from(last.subarray(cut)).toString('utf8');
 }
 
-/** Success is for those who look closely, all else for everybody. */
 export function logEnd(log: Log, finish: Finish, job: string, run: string): void {
   const { execution, outcome, reason, exitCode } = finish;
   const fields = { job, run, execution, outcome, reason, exitCode };

@@ -1,31 +1,31 @@
 /**
- * What a node keeps about its own work for its next life: a mark for each attempt that runs, the finishes that no
- * committed entry has acknowledged, and the full tails that the servers do not hold yet. All of it is written up to 100 ms
- * late, or never if it is over by then.
+ * The node's local store, which survives a restart: a start record for each running attempt, unacknowledged finishes,
+ * and full tails that the servers have not stored yet. Rows are written up to 100 ms late, or never if they are
+ * obsolete by then.
  *
- *   started/<execution>   { version, fence, startedAtMs, job, run, item? }   while it runs
- *   outbox/<execution>    { version, finish }                           in one batch with the mark's deletion
- *   tail/<execution>      bytes                                         only where the finish does not hold all of it
+ *  started/<execution>   { version, fence, startedAtMs, job, run, item? }   while the attempt runs
+ *  outbox/<execution>    { version, finish }                                written as the start record is deleted
+ *  tail/<execution>      bytes                                              only if the finish lacks part of it
  */
 import { CodedError } from '../../base/errors.ts';
 import { endOfPrefix, type PutWrite, type Row, type Storage } from '../../store/storage.ts';
 import type { ExecuteItem, Finish } from '../protocol.ts';
 
-/** An attempt that this node started. */
+/** Records that this node started an attempt. */
 export interface StartedMark {
   readonly execution: string;
   readonly fence: number;
-  /** Null: the row was damaged, and nothing but the attempt is known. */
+  /** Null if the row was corrupt and only the execution ID is known. */
   readonly startedAtMs: number | null;
   readonly job: string;
   readonly run: string;
-  /** Where the work goes on without the node: by this the next start finds it. Its secrets are sealed. */
+  /** Set for remote work, so that the next boot can resume it. Its secrets are sealed. */
   readonly item?: ExecuteItem;
 }
 
-/** What an earlier life left behind. */
+/** The state left by an earlier boot. */
 export interface NodeStoreState {
-  /** Attempts without a result: their process is gone, so they are lost. */
+  /** Attempts without a result. Their processes are gone, so they are lost. */
   readonly marks: readonly StartedMark[];
   readonly finishes: readonly Finish[];
 }
@@ -46,8 +46,8 @@ export function putFinish(finish: Finish): PutWrite {
 }
 
 /**
- * Reads everything back, before the executor actor is made. An attempt whose row the disk has damaged is one without a result:
- * a node that refused to start would lose all the others too.
+ * Reads the whole store before the executor actor is created. A corrupt row counts as an attempt without a result,
+ * because refusing to start would lose all the other results too.
  */
 export async function openNodeStore(storage: Storage): Promise<NodeStoreState> {
   const finishes: Finish[] = [];
@@ -75,11 +75,11 @@ function encode(content: object): Uint8Array {
 
 interface Found<Content> {
   readonly execution: string;
-  /** Undefined: it cannot be read. */
+  /** Undefined if the row is unreadable. */
   readonly content: Partial<Content> | undefined;
 }
 
-/** What stands in all rows below a prefix, with the execution of each. */
+/** Reads all rows under a prefix. */
 async function readAll<Content>(storage: Storage, prefix: string): Promise<readonly Found<Content>[]> {
   const all: Row[] = [];
   for (let from = prefix; ; ) {
@@ -90,7 +90,7 @@ async function readAll<Content>(storage: Storage, prefix: string): Promise<reado
     all.push(...rows);
     const last = rows.at(-1);
     if (last === undefined || rows.length < SCAN_ROWS) break;
-    // No key lies between one and the same with a space behind it.
+    // Appending a space gives the next possible key.
     from = `${last.key} `;
   }
   return all.map(({ key, value }) => {

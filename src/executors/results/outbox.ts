@@ -1,12 +1,12 @@
 /**
- * What this node owes the cluster: results, each sent again and again until a committed entry acknowledges it, and full
- * outputs until enough servers hold them. Then a tombstone remembers for a while that the execution is over.
+ * Delivers results to the cluster. Each finish is resent until a committed entry acknowledges it, and each full output
+ * until enough servers have stored it. A tombstone then remembers the execution for a while.
  *
  *   owe ─► outbox ─► finish, output ─► leader, servers ─► acknowledge, stored ─► tombstone
  *             └ row, unless it is acknowledged at once ─────────────────────────► deleted
  *
- * A committed result whose output one server holds is *spare*: it is kept for the sake of another copy, but holds up no
- * stop, and goes first where room is short.
+ * A committed result whose output is on only one server is *spare*. It is kept in order to make a second copy, but does
+ * not delay shutdown and is evicted first when the outbox is full.
  */
 import type { ActorContext } from '../../actors/actor.ts';
 import { rateLimited } from '../../base/rate-limited.ts';
@@ -21,16 +21,16 @@ import type { WriteBehind } from './write-behind.ts';
 
 const ENTRIES_MAX = 50_000;
 const BYTES_MAX = 256 * 1024 * 1024;
-/** Delay before a finish or output is sent again: first, then doubled up to the maximum. */
+/** Initial and maximum resend delay, with exponential backoff. */
 const RESEND = { resendMs: 2_000, resendMsMax: 30_000 } as const;
 const MESSAGE_FINISHES_MAX = 200;
 const MESSAGE_BYTES_MAX = 256 * 1024;
-/** Messages of finishes in one go; the rest follows with the next acknowledgement or tick. */
+/** Finish messages per burst. The rest follow with the next acknowledgement or tick. */
 const FINISH_BURST_MESSAGES = 5;
 const TAIL_BURST_BYTES = 4 * 1024 * 1024;
-/** Servers that have to hold a full output before it is let go, where there are so many. */
+/** Number of servers that must store a full output, if the cluster has that many. */
 const COPIES_WANTED = 2;
-/** Longer than a question and an acknowledgement that cross each other are on their way. */
+/** Longer than a request and an acknowledgement that cross in flight can take. */
 const FORGOTTEN_MS = 10_000;
 const LINES_PER_MINUTE = 1;
 
@@ -73,12 +73,12 @@ export class Outbox {
     return this.#entries.size;
   }
 
-  /** Finishes that are not committed, and full outputs that no server holds: a node that stops waits for these. */
+  /** Number of entries that are uncommitted or whose output no server has stored. Shutdown waits for these. */
   get owed(): number {
     return this.#entries.size - this.#spare.size;
   }
 
-  /** What an earlier life left: results, and marks of what was running when it ended. */
+  /** Adopts the results of an earlier boot, and reports the attempts that it left running as lost. */
   takeOver({ finishes, marks }: NodeStoreState): void {
     for (const finish of finishes) this.#add(finish);
     for (const mark of marks) {
@@ -89,7 +89,7 @@ export class Outbox {
     }
   }
 
-  /** Sent at once, together with others of this turn, and kept until it is acknowledged. */
+  /** Queues a finish. It is sent with the others of this turn and kept until acknowledged. */
   owe(finish: Finish, output?: Uint8Array): void {
     const { writes } = this.#options;
     this.#add(finish);
@@ -100,11 +100,11 @@ export class Outbox {
     this.#askSend();
   }
 
-  /** Somebody asks for an execution. What ended here is told again; false: nothing is known of it. */
+  /** Reports an execution's outcome again because the leader asked. Returns false if the execution is unknown. */
   tellAgain(execution: string): boolean {
     const entry = this.#entries.get(execution);
     if (entry !== undefined) {
-      // Servers that were restored may have forgotten that it came.
+      // Servers restored from a backup may have lost it.
       entry.nextFinishMs = 0;
       this.#unacknowledged.set(execution, entry);
       this.#spare.delete(execution);
@@ -118,9 +118,9 @@ export class Outbox {
   }
 
   /**
-   * What is over has been committed, so the leader that asks learns it from its own log. One that goes on asking has a log
-   * that ends before: the servers were restored from a backup. Nobody else would ever end this execution there. Should that
-   * be wrong, the committed finish counts and this one does not.
+   * A released finish was committed, so a leader that asks about it will learn the outcome from its own log. If it
+   * keeps asking, its log was restored from an older backup and nothing else would ever end the execution, so report it
+   * as lost. If that guess is wrong, the committed finish wins.
    */
   #doubt(execution: string, sinceMs: number): void {
     const { clock } = this.#context;
@@ -131,13 +131,13 @@ export class Outbox {
     this.owe(lostFinish({ execution, startedAtMs: null }, 'the servers have forgotten its result', clock.now()));
   }
 
-  /** The cancel of an execution that is not held here: it may have overtaken its execute. */
+  /** Remembers the cancellation of an unknown execution, since it may have overtaken the `execute`. */
   cancelUnknown(execution: string): void {
     if (this.#entries.has(execution) || this.#tombstones.get(execution) !== undefined) return;
     this.#tombstones.add(execution, 'cancelled', this.#context.clock.monotonic());
   }
 
-  /** A committed entry holds these finishes. */
+  /** Records that these finishes are committed. */
   acknowledge(executions: readonly string[]): void {
     for (const execution of executions) {
       this.#unacknowledged.delete(execution);
@@ -146,13 +146,13 @@ export class Outbox {
     this.#sendFinishes();
   }
 
-  /** A server holds the full output. */
+  /** Records that a server has stored the full output. */
   stored(execution: string, server: string): void {
     this.#tails.stored(execution, server);
     this.#settle(execution);
   }
 
-  /** At the bound nothing more may start, since its result could not be kept. Lets go of what is spare, oldest first. */
+  /** Evicts spare entries, oldest first. Returns false if the outbox is still full, in which case nothing may start. */
   makeRoom(): boolean {
     let count = 0;
     for (const execution of this.#spare) {
@@ -165,8 +165,8 @@ export class Outbox {
   }
 
   /**
-   * To be called now and then: forgets old tombstones, and heeds who the servers are. Copies of those that have left count no
-   * more, so that a server that is removed delivers its own outputs before it stops.
+   * Call periodically. Expires tombstones and tracks membership changes. Copies on removed servers stop counting, so a
+   * removed server delivers its own outputs before it stops.
    */
   tidy(): void {
     this.#tombstones.expire(this.#context.clock.monotonic());
@@ -177,7 +177,7 @@ export class Outbox {
     for (const execution of this.#spare) this.#settle(execution);
   }
 
-  /** A new leader knows nothing of what was sent. */
+  /** Resends all unacknowledged finishes, for a new leader. */
   sendAllAgain(): void {
     for (const entry of this.#unacknowledged.values()) {
       entry.nextFinishMs = 0;
@@ -186,7 +186,7 @@ export class Outbox {
     this.#sendFinishes();
   }
 
-  /** What is due, in bounded messages and bursts. The message `send` has come, or a tick. */
+  /** Sends what is due, in bounded messages and bursts. Called on `send` and on each tick. */
   send(): void {
     this.#isSendAsked = false;
     this.#sendFinishes();
@@ -252,7 +252,7 @@ export class Outbox {
     }
   }
 
-  /** The next message's worth of finishes that are due, at least one if any is; they count as sent. */
+  /** Returns one message's worth of due finishes (at least one if any is due) and marks them as sent. */
   #takeDueFinishes(nowMs: number): readonly Finish[] {
     const due: Entry[] = [];
     let bytes = 0;
@@ -277,7 +277,7 @@ export class Outbox {
     const nowMs = this.#context.clock.monotonic();
     for (const due of this.#tails.takeDue(nowMs, servers(), this.#copiesWanted, TAIL_BURST_BYTES)) {
       const { execution } = due;
-      // What is not durable yet is still in memory.
+      // Tails that are not durable yet are still in memory.
       const bytes = writes.peek(tailKey(execution)) ?? storage.get(tailKey(execution));
       if (bytes === undefined) {
         this.#log.warn('the disk has lost an output that no server has', { execution });
@@ -291,7 +291,7 @@ export class Outbox {
   }
 }
 
-/** Upper bound of the JSON text's size without making it: control characters grow sixfold, but are rare in output. */
+/** Estimates the JSON size without serializing. Control characters expand sixfold but are rare in output. */
 function approximateBytes({ execution, reason, outputTail, result }: Finish): number {
   return 256 + execution.length + reason.length + 2 * outputTail.length + (result?.length ?? 0);
 }

@@ -1,13 +1,13 @@
 /**
- * On each server: keeps full output tails that nodes send, and says so once they are durable; finds for readers those
- * that other servers keep, and those that still grow on their nodes.
+ * The output actor runs on every server. It stores the full output tails that nodes send and acknowledges them once
+ * they are durable. For readers, it fetches tails from other servers and live output from nodes.
  *
  *   output ─► pending ─► one batch at a time ─durable─► output-stored to the node
  *                           └ over the job's budget: oldest are deleted ┘
  *   find ─► here? ─no─► output-wanted to all other servers ─► output-copy of the first that has it
  *   read ─► part-wanted to the node that runs it ─► part
  *
- * Whoever wants only what lies here calls `readOutput` on the same storage.
+ * To read only local output, call `readOutput` on the same storage.
  */
 
 import type { Actor, ActorContext, Reply } from '../../actors/actor.ts';
@@ -37,48 +37,48 @@ import {
 
 export type OutputMessage =
   | { readonly type: 'chunk'; readonly node: string; readonly chunk: OutputChunk }
-  /** Its job is deleted: all its tails go. */
+  /** Deletes all tails of a deleted job. */
   | { readonly type: 'forget-job'; readonly uid: string }
-  /** Asked: {@link OutputAnswer}. */
+  /** Replies with `output`. */
   | (OutputQuestion & { readonly type: 'find' })
   | { readonly type: 'from-server'; readonly server: string; readonly message: BetweenOutputs }
-  /** Asked, too. */
+  /** Replies with `part`. */
   | { readonly type: 'read'; readonly node: string; readonly wanted: PartWanted }
   | PartAnswer
-  /** To itself: what follows a timer or the disk. */
+  /** Internal: runs a timer or storage callback in the actor's turn. */
   | { readonly type: 'turn'; readonly run: () => void };
 
 export type OutputAnswer =
-  /** Of `find`; null: no server that answered in time has it. */
+  /** Reply to `find`; null if no server that responded in time has the tail. */
   | { readonly type: 'output'; readonly bytes: Uint8Array | null }
-  /** Of `read`; null: it does not grow on that node, or the node does not answer. */
+  /** Reply to `read`; null if the node has no such output or does not respond. */
   | { readonly type: 'part'; readonly part: OutputPart | null };
 
 export interface OutputActorOptions {
   /** This server's node id. */
   readonly server: string;
-  /** The store `output/`. */
+  /** The `output/` store. */
   readonly storage: Storage;
-  /** Fire and forget: the node sends its tail again until this arrives. */
+  /** Fire and forget: the node resends its tail until the acknowledgement arrives. */
   readonly toNode: (node: string, message: OutputStored | PartQuestion) => void;
   /** The other servers. */
   readonly others: () => readonly string[];
-  /** To the output actor of another server; may get lost. */
+  /** Sends to another server's output actor. Delivery is not guaranteed. */
   readonly toServer: (server: string, message: BetweenOutputs) => void;
-  /** Whether a job was deleted, by the state on this server's disk. False for one that it has not heard of yet. */
+  /** Whether this server's stored state shows the job as deleted. False for a job it does not know yet. */
   readonly isGone: (uid: string) => boolean;
   /** Default 10 MB. */
   readonly jobBytesMax?: number;
 }
 
-/** All tails of one job; the oldest go first. */
+/** Budget for all tails of one job. The oldest are deleted first. */
 const JOB_BYTES_MAX = 10_000_000;
 const PENDING_BYTES_MAX = 64 * 1024 * 1024;
 const BATCH_BYTES_MAX = 8 * 1024 * 1024;
 const TRIM_ROWS = 256;
-/** Tails of jobs that are gone are looked for so often. */
+/** Interval between sweeps for tails of deleted jobs. */
 const SWEEP_MS = 60_000;
-/** Each is looked up in the state, on the thread that answers clients. */
+/** Jobs per sweep. Each is looked up in the state, on the thread that serves clients. */
 const SWEPT_JOBS = 200;
 
 interface Pending {
@@ -96,10 +96,10 @@ class OutputActor implements Actor<OutputMessage, OutputAnswer> {
   readonly #options: OutputActorOptions;
   readonly #context: ActorContext<OutputMessage, OutputAnswer>;
   readonly #jobBytesMax: number;
-  /** By execution, not yet durable; the first of them may be in the batch that is on its way. */
+  /** Tails that are not durable yet, by execution. The first ones may be in the batch being written. */
   readonly #pending = new Map<string, Pending>();
   #pendingBytes = 0;
-  /** Jobs above their budget, or to be forgotten: what may stay, in bytes. */
+  /** Jobs to trim, with the number of bytes that each may keep. */
   readonly #trims = new Map<string, number>();
   #isBusy = false;
   readonly #search: OutputSearch;
@@ -143,11 +143,11 @@ class OutputActor implements Actor<OutputMessage, OutputAnswer> {
     const { execution, bytes } = chunk;
     if (this.#pending.has(execution)) return;
     if (hasOutput(this.#options.storage, execution)) return this.#sayStored(execution, node);
-    // The node sends again what was damaged.
+    // Drop a corrupt tail; the node resends it.
     if (!isWhole(chunk)) return;
     this.#search.arrived(execution, bytes);
     if (this.#pendingBytes + bytes.length > PENDING_BYTES_MAX) {
-      // The disk is behind. The node keeps the tail and sends it again.
+      // The disk is falling behind. The node keeps the tail and resends it.
       this.#context.log.warn('output store is behind: a tail is left to its node for now', { execution });
       return;
     }
@@ -156,8 +156,8 @@ class OutputActor implements Actor<OutputMessage, OutputAnswer> {
   }
 
   /**
-   * Finds tails whose job is gone, a page of jobs at a time, round and round. Most tails go with their job; this is for
-   * those that came after it, and for a server that did not hear of its end.
+   * Cycles through the jobs a page at a time, looking for deleted ones. Tails are normally deleted with their job; this
+   * catches late arrivals and deletions that this server missed.
    */
   #sweepLater(): void {
     const range = () => ({ from: this.#sweepFrom, to: endOfPrefix(JOB_PREFIX), limit: SWEPT_JOBS });
@@ -173,7 +173,7 @@ class OutputActor implements Actor<OutputMessage, OutputAnswer> {
     );
   }
 
-  /** One thing at a time, so that the byte counts of jobs are read after the write that changed them. */
+  /** Runs one operation at a time, so that per-job byte counts are read only after the previous write. */
   #next(): void {
     if (this.#isBusy) return;
     const [uid] = this.#trims.keys();
@@ -223,7 +223,7 @@ class OutputActor implements Actor<OutputMessage, OutputAnswer> {
         writes.push(...deletes);
         total -= freedBytes;
       }
-      // Above the limit of rows there may be more: the same job comes again.
+      // A full page may have more rows behind it, so the job stays queued.
       if (total <= bytesMax || rows.length < TRIM_ROWS) this.#trims.delete(uid);
       writes.push(putJobOutputBytes(uid, total));
       this.#write(writes, () => {});
@@ -250,7 +250,7 @@ class OutputActor implements Actor<OutputMessage, OutputAnswer> {
 
   #inTurn(error: Error | null, then: () => void): void {
     const run = () => {
-      // Supervision stops the process: nothing is acknowledged after a storage error.
+      // The supervisor stops the process: nothing may be acknowledged after a storage error.
       if (error !== null) throw error;
       then();
     };

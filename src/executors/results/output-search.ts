@@ -3,43 +3,40 @@ import type { OutputPart, PartWanted } from '../executor.ts';
 import { type BetweenOutputs, isWhole, outputMessage, type PartAnswer, type PartQuestion } from '../protocol.ts';
 
 export interface OutputSearchOptions {
-  /** What lies on this server, durable or not yet. */
+  /** Reads a tail on this server, whether or not it is durable yet. */
   readonly read: (execution: string) => Uint8Array | undefined;
   /** The other servers. */
   readonly others: () => readonly string[];
-  /** May get lost. */
+  /** Delivery is not guaranteed. */
   readonly toServer: (server: string, message: BetweenOutputs) => void;
   readonly after: (delayMs: number, run: () => void) => void;
 }
 
 export interface OutputQuestion {
   readonly execution: string;
-  /** It may still arrive from its node within this time. */
+  /** How long to wait for the tail to arrive from its node. */
   readonly waitMs: number;
-  /** The answer comes by then in any case. */
+  /** Overall timeout. */
   readonly forMs: number;
 }
 
 type Done = (bytes: Uint8Array | null) => void;
 
-/** Somebody, here or on another server, wants a tail that this server does not have. */
+/** A pending request, local or from another server, for a tail that this server does not have. */
 interface Wait {
   readonly execution: string;
-  /** Servers that may still have it: they were asked, and have not said that they do not. */
+  /** Servers that were asked and have not yet reported the tail missing. */
   readonly asked: Set<string>;
-  /** It no longer arrives from its node. */
+  /** The tail is no longer expected from its node. */
   isLate: boolean;
   readonly done: Done;
 }
 
 const WAITS_MAX = 1_000;
-/** Another server keeps a question open no longer. */
+/** Maximum wait on behalf of another server. */
 const WAIT_MS_MAX = 1_000;
 
-/**
- * Finds a full tail for a reader: here, else on another server. All others are asked at once; the first that has it
- * wins.
- */
+/** Finds a full tail for a reader, locally or else by asking all other servers at once. The first copy wins. */
 export class OutputSearch {
   readonly #options: OutputSearchOptions;
   readonly #waits = new Set<Wait>();
@@ -48,7 +45,7 @@ export class OutputSearch {
     this.#options = options;
   }
 
-  /** `done` gets null where no server that answers in time has it. */
+  /** `done` receives null if no server that responds in time has the tail. */
   find(question: OutputQuestion, done: Done): void {
     this.#look(question, this.#options.others(), done);
   }
@@ -111,16 +108,16 @@ export class OutputSearch {
 
 export interface PartQuestionsOptions {
   readonly server: string;
-  /** May get lost. */
+  /** Delivery is not guaranteed. */
   readonly toNode: (node: string, message: PartQuestion) => void;
   readonly after: (delayMs: number, run: () => void) => void;
 }
 
-/** Longer than a question and its answer are on their way, beside the time that the node may wait. */
+/** Allowance for the round trip, on top of the time that the node may wait. */
 const LATE_MS = 2_000;
 const OPEN_MAX = 10_000;
 
-/** Asks nodes for parts of outputs that grow there. One that does not answer in time counts as one that has nothing. */
+/** Requests ranges of live output from nodes. A timeout counts as no output. */
 export class PartQuestions {
   readonly #options: PartQuestionsOptions;
   readonly #open = new Map<number, (part: OutputPart | null) => void>();

@@ -1,5 +1,5 @@
 /**
- * Full output tails on a server, outside log and state. Rows:
+ * Stores full output tails on a server, outside the Raft log and the replicated state. Rows:
  *
  *   meta/<execution>                        { version, uid, storedAtMs, totalBytes, crc, chunks: 1 }
  *   bytes/<execution>/000000                the tail
@@ -18,7 +18,7 @@ interface Meta {
   readonly crc: number;
 }
 
-/** The stored tail, or undefined if this server has none (any more). A damaged one counts as none. */
+/** Returns the stored tail, or undefined if it is missing or corrupt. */
 export function readOutput(storage: Storage, execution: string): Uint8Array | undefined {
   const meta = readRow<Meta>(storage, metaKey(execution));
   const bytes = meta === undefined ? undefined : storage.get(bytesKey(execution));
@@ -30,7 +30,7 @@ export function hasOutput(storage: Storage, execution: string): boolean {
   return storage.get(metaKey(execution)) !== undefined;
 }
 
-/** Which job an execution belongs to: `<uid>-<cause and key>-<target ordinal>-<attempt>`. */
+/** Extracts the job's uid from an execution ID: `<uid>-<cause and key>-<target ordinal>-<attempt>`. */
 export function uidOfExecution(execution: string): string {
   return execution.split('-').slice(0, -3).join('-');
 }
@@ -54,12 +54,12 @@ export function putOutput(execution: string, bytes: Uint8Array, storedAtMs: numb
   ];
 }
 
-/** Prefix of a job's rows in order of age. */
+/** Prefix of a job's index rows, which sort by age. */
 export function orderPrefix(uid: string): string {
   return `order/${uid}/`;
 }
 
-/** Removes the tail that a row of the order names, and says how many bytes that frees. */
+/** Returns the writes that delete the tail of an `order/` row, and the number of bytes freed. */
 export function deleteOutput(storage: Storage, orderKey: string): { writes: readonly Write[]; freedBytes: number } {
   const execution = orderKey.slice(orderKey.lastIndexOf('/') + 1);
   const writes = [orderKey, metaKey(execution), bytesKey(execution)].map((key) => ({ type: 'delete', key }) as const);

@@ -1,11 +1,11 @@
-/** A full tail that is to be sent now, and to whom. */
+/** A full tail to send now, and its destinations. */
 export interface TailDue {
   readonly execution: string;
   readonly servers: readonly string[];
 }
 
 export interface TailLimits {
-  /** Delay before a tail is sent again: first, then doubled up to the maximum. */
+  /** Initial and maximum resend delay, with exponential backoff. */
   readonly resendMs: number;
   readonly resendMsMax: number;
 }
@@ -14,26 +14,26 @@ interface Tail {
   readonly execution: string;
   readonly bytes: number;
   readonly storedBy: Set<string>;
-  /** Null: not sent yet. */
+  /** Null until first sent. */
   sentTo: readonly string[] | null;
-  /** Place among the servers from which on the next ones are looked for. */
+  /** Round-robin index of the next server to try. */
   turn: number;
   nextMs: number;
   delayMs: number;
 }
 
 /**
- * Which full tails still need copies, and which servers are tried next. Each time a tail is sent the choice goes on
- * around the servers that do not have it, so that every one of them is tried sooner or later; one that has not stored
- * what it was sent comes after the others for a while. A rule: times are passed in (monotonic ms).
+ * Tracks which full tails need more copies and chooses the servers to send them to. Each resend rotates through the
+ * servers that lack the tail, so all are tried eventually. A server that failed to acknowledge is ranked last for a
+ * while. Pure logic; callers pass in monotonic times in ms.
  */
 export class TailCopies {
   readonly #limits: TailLimits;
-  /** This node, where it is a server: a copy here costs no network. */
+  /** This node's ID if it is a server. A local copy needs no network. */
   readonly #own: string | null;
   /** Least recently sent first. */
   readonly #tails = new Map<string, Tail>();
-  /** Nothing is due before. */
+  /** Nothing is due before this time. */
   #fromMs = Number.POSITIVE_INFINITY;
   readonly #silentUntilMs = new Map<string, number>();
   #nextTurn = 0;
@@ -55,13 +55,13 @@ export class TailCopies {
     this.#tails.delete(execution);
   }
 
-  /** A server has said that it holds this tail. */
+  /** Records a server's acknowledgement. */
   stored(execution: string, server: string): void {
     this.#silentUntilMs.delete(server);
     this.#tails.get(execution)?.storedBy.add(server);
   }
 
-  /** A server that has left the cluster keeps nothing for it: what it held is due again at once. */
+  /** Discards the copies on servers that have left the cluster, and makes those tails due immediately. */
   keepServers(servers: readonly string[]): void {
     for (const tail of this.#tails.values()) {
       const gone = [...tail.storedBy].filter((server) => !servers.includes(server));
@@ -73,14 +73,14 @@ export class TailCopies {
     }
   }
 
-  /** How many servers hold it; as many as are wanted, and more, where there is no tail at all. */
+  /** Returns the number of servers that have the tail, or infinity if there is no tail to copy. */
   copies(execution: string): number {
     return this.#tails.get(execution)?.storedBy.size ?? Number.POSITIVE_INFINITY;
   }
 
   /**
-   * What is due, up to about `bytesMax` bytes; it counts as sent. New tails and those that are sent again take turns:
-   * neither kind can keep the other waiting.
+   * Returns due tails up to about `bytesMax` and marks them as sent. New and resent tails alternate, so neither
+   * starves.
    */
   takeDue(nowMs: number, servers: readonly string[], copiesWanted: number, bytesMax: number): readonly TailDue[] {
     if (nowMs < this.#fromMs) return [];
@@ -92,7 +92,7 @@ export class TailCopies {
     for (let place = 0; place < due.length && bytes < bytesMax; place += 1) {
       for (const tail of [fresh[place], again[place]]) {
         if (tail === undefined) continue;
-        // What only waits for its finish to be committed costs nothing.
+        // A fully replicated tail is not sent, so it does not count.
         if (tail.storedBy.size < copiesWanted) bytes += tail.bytes;
         const chosen = this.#choose(tail, nowMs, servers, copiesWanted);
         if (chosen.length > 0) taken.push({ execution: tail.execution, servers: chosen });

@@ -1,5 +1,5 @@
 export interface Tombstone {
-  /** Why an execution that this node does not hold must not start: it was cancelled before it came, or it is over. */
+  /** Why the execution must not start: it was cancelled before it arrived, or it has already finished. */
   readonly why: 'cancelled' | 'over';
   /** Monotonic. */
   readonly sinceMs: number;
@@ -8,8 +8,8 @@ export interface Tombstone {
 export const TOMBSTONE_LIMITS = { keepMs: 600_000, countMax: 200_000 } as const;
 
 /**
- * Remembers executions for a while, so that a late or doubled `execute` starts nothing. At the bound the older half goes,
- * whose messages would have to be later than all those that were remembered since.
+ * Remembers executions for a while, so that a late or duplicate `execute` starts nothing. When full, it drops the older
+ * half, whose messages are the least likely to still arrive.
  */
 export class Tombstones {
   readonly #limits: { readonly keepMs: number; readonly countMax: number };
@@ -31,7 +31,7 @@ export class Tombstones {
     this.#stones.set(execution, { why, sinceMs: nowMs });
   }
 
-  /** To be called now and then. */
+  /** Call periodically. */
   expire(nowMs: number): void {
     this.#drop(({ sinceMs }) => nowMs - sinceMs > this.#limits.keepMs);
   }

@@ -2,7 +2,7 @@ import type { Executor } from '../executor.ts';
 import { finishKey } from './node-store.ts';
 import type { WriteBehind } from './write-behind.ts';
 
-/** Results that their executors keep for a next start of this node, until they are on its disk, or committed before that. */
+/** Tracks results that executors retain in case the node restarts, and releases them once persisted or committed. */
 export class UnstoredResults {
   readonly #writes: WriteBehind;
   readonly #keptBy = new Map<string, Executor>();
@@ -15,7 +15,7 @@ export class UnstoredResults {
     if (executor.stored !== undefined) this.#keptBy.set(execution, executor);
   }
 
-  /** To be called after each write, and now and then: what is committed at once is never written. */
+  /** Call after each write, and also periodically, because a result that commits quickly is never written. */
   tell(): void {
     const stored = new Map<Executor, string[]>();
     for (const [execution, executor] of this.#keptBy) {

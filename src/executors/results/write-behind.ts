@@ -2,19 +2,19 @@ import type { ActorContext } from '../../actors/actor.ts';
 import type { PutWrite, Storage, Write } from '../../store/storage.ts';
 import type { ExecutorAnswer, ExecutorMessage } from '../executor-message.ts';
 
-/** A write waits for one to two of these. */
+/** A write waits for one to two turns. */
 const TURN_MS = 50;
 
 /**
- * Writes rows of the node's store behind what happens, one batch at a time. A row that is deleted within the first 50 ms is
- * never written, so a short run whose result is acknowledged at once costs the disk nothing; after 100 ms it is on its way.
+ * A write-behind buffer for the node store, flushed one batch at a time. A row deleted within 50 ms is never written,
+ * so a short run whose result is acknowledged immediately costs no disk I/O. A write starts within 100 ms.
  *
- * Bounded by what the executor actor lets in (slots, outbox), since each attempt has at most three keys.
+ * Its size is bounded by the executor actor's slot and outbox limits, since each attempt has at most three keys.
  */
 export class WriteBehind {
   readonly #storage: Storage;
   readonly #context: ActorContext<ExecutorMessage, ExecutorAnswer>;
-  /** By key, which is in one of the two at most. */
+  /** Two generations of pending writes. A key is in at most one of them. */
   #young = new Map<string, Write>();
   #old = new Map<string, Write>();
   #inFlight: ReadonlyMap<string, Write> | null = null;
@@ -29,12 +29,12 @@ export class WriteBehind {
     return this.#inFlight === null && !this.#isWaiting;
   }
 
-  /** Each row is put once, and may be put again once it was undone. */
+  /** A row may be put again only after `undo`. */
   put(write: PutWrite): void {
     this.#add(write);
   }
 
-  /** Deletes a row. One that has not left yet is never written. */
+  /** Deletes a row, or cancels its write if that is still pending. */
   undo(key: string): void {
     const waiting = this.#young.get(key) ?? this.#old.get(key);
     if (waiting?.type !== 'put') return this.#add({ type: 'delete', key });
@@ -42,13 +42,13 @@ export class WriteBehind {
     this.#old.delete(key);
   }
 
-  /** The bytes of a put that is not durable yet, for readers that cannot wait. */
+  /** Returns the value of a put that is not durable yet. */
   peek(key: string): Uint8Array | undefined {
     const write = this.#young.get(key) ?? this.#old.get(key) ?? this.#inFlight?.get(key);
     return write?.type === 'put' ? write.value : undefined;
   }
 
-  /** The message `write` has come. */
+  /** Handles the `write` message. */
   turn(): void {
     this.#isTimed = false;
     if (this.#inFlight === null) {
@@ -59,7 +59,7 @@ export class WriteBehind {
     this.#awaitTurn();
   }
 
-  /** Writes at once all that waits, unless a batch is on its way: `written` says when to ask again. */
+  /** Writes everything pending now. Does nothing while a batch is in flight; call again after `written`. */
   flush(): void {
     if (this.#inFlight !== null) return;
     this.#write(new Map([...this.#old, ...this.#young]));
@@ -67,7 +67,7 @@ export class WriteBehind {
     this.#young = new Map();
   }
 
-  /** The message of that name has come. */
+  /** Handles the `written` message. */
   written(): void {
     this.#inFlight = null;
   }

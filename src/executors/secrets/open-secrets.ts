@@ -5,7 +5,7 @@ import type { ExecuteItem } from '../protocol.ts';
 
 export type SecretOpener = Pick<SecretBox, 'open'>;
 
-/** The options with the values of their secrets, on the node that works with them. A text says which one is missing. */
+/** Substitutes decrypted secrets into a job's options on the executing node. Returns an error message on failure. */
 export function openSecrets(
   { executor, config, secrets }: Pick<ExecuteItem, 'executor' | 'config' | 'secrets'>,
   box: SecretOpener | undefined,

@@ -1,18 +1,18 @@
 /**
- * What a run host and a node say to each other when the host is older than the node: JSON, one message a line. They may come from
- * different builds, so fields are only added, and a type that is not known is passed over.
+ * The protocol between a restarted node and a run host left by its previous boot: one JSON message per line. The two
+ * may come from different builds, so fields are only ever added and unknown types are ignored.
  */
 import type { Ending, OutputPart, PartWanted, ResumedRun } from '../executor.ts';
 import type { KeptUntil, ToAfterlife } from '../hosts/host-protocol.ts';
 
 /** A run that has outlived the node which started it. */
 export interface OutlivingRun extends Omit<ResumedRun, 'ending'> {
-  /** Of the node that started it, as its processes have it in their environment. */
+  /** PID of the node that started it, as set in its processes' environment. */
   readonly nodePid: string;
 }
 
 export type FromOlderHost =
-  /** The first line: all that the host has. */
+  /** The first message: all runs on the host. */
   | { readonly type: 'runs'; readonly runs: readonly OutlivingRun[] }
   | { readonly type: 'ended'; readonly execution: string; readonly ending: Ending }
   | { readonly type: 'part'; readonly question: number; readonly part: OutputPart | null };
@@ -23,19 +23,19 @@ export type ToOlderHost =
   | KeptUntil
   | ToAfterlife;
 
-/** Much more than the longest output. */
+/** Far more than the longest output. */
 const LINE_CHARACTERS_MAX = 64 * 1024 * 1024;
 
 export function lineOfMessage(message: FromOlderHost | ToOlderHost): string {
   return `${JSON.stringify(withoutBytes(message))}\n`;
 }
 
-/** Puts messages together from the text of a stream as it comes. */
+/** Reassembles messages from chunks of a text stream. */
 export class LineReader<Message extends FromOlderHost | ToOlderHost> {
   #parts: string[] = [];
   #characters = 0;
 
-  /** Throws where the other end does not speak in such lines. */
+  /** Throws on malformed input. */
   read(text: string): readonly Message[] {
     const [first = '', ...rest] = text.split('\n');
     this.#parts.push(first);
@@ -50,7 +50,7 @@ export class LineReader<Message extends FromOlderHost | ToOlderHost> {
   }
 }
 
-/** JSON has none. */
+/** Encodes binary fields as base64. */
 function withoutBytes(message: FromOlderHost | ToOlderHost): object {
   if (message.type === 'ended') {
     return { ...message, ending: { ...message.ending, output: textOf(message.ending.output) } };

@@ -12,29 +12,29 @@ import { type Program, programWorkOf } from '../programs/program-work.ts';
 import { KeptOutputs } from './system-kept-outputs.ts';
 import { findOlderHosts, type OlderHost } from './system-older-host.ts';
 
-/** By the program of `starter.c`, through long-lived shells, by Node's own spawn: from cheap to dear. */
+/** From cheapest to most expensive: the `starter.c` program, long-lived shells, Node's `spawn`. */
 export type LauncherName = 'starter' | 'sh' | 'spawn';
 
 export interface ShellExecutorOptions extends UserWorkOptions {
-  /** Executors of users, whose programs run as commands do. Default: there are none. */
+  /** Custom executors, whose programs run like shell commands. Default: none. */
   readonly programs?: ReadonlyMap<string, Program>;
-  /** How children are started. Default: the first of them that this machine has what it needs for. */
+  /** Default: the cheapest launcher that works on this machine. */
   readonly launcher?: LauncherName;
-  /** Where hosts are found that have outlived their node. Default: none can be. */
+  /** Directory for the sockets of hosts that outlive their node. Default: none. */
   readonly hostsFolder?: string;
-  /** How long what runs goes on when this node is gone. Default 0: it ends with it. */
+  /** How long running jobs can outlive this node. Default 0. */
   readonly outlivedMs?: number;
-  /** For outputs of which more than the end is kept, or whose streams are told apart. Default: there are none. */
+  /** Directory for output that exceeds the tail or has split streams. Default: none. */
   readonly outputDirectory?: string;
-  /** With less on the disk of that directory nothing is kept there. Default 0. */
+  /** No output is written to that directory while less than this is free. Default 0. */
   readonly minFreeBytes?: number;
 }
 
-/** Runs commands as child processes, through a run host of its own. */
+/** Runs commands as child processes of a dedicated run host. */
 export class ShellExecutor extends RunHost<ChildWork> {
   readonly #hostsFolder: string;
   readonly #log: Log;
-  /** Those of earlier starts of this node: they take no new work. */
+  /** Hosts left by earlier boots of this node. They take no new work. */
   #olderHosts: readonly OlderHost[] = [];
   readonly #kept: KeptOutputs | null;
 
@@ -51,13 +51,13 @@ export class ShellExecutor extends RunHost<ChildWork> {
         options.launcher ?? 'starter',
         outlives ? hostsFolder : '',
         outlivedMs,
-        // It is there before the first output is.
+        // The parent directory exists before any output is written.
         dirname(options.outputDirectory ?? ''),
         options.minFreeBytes ?? 0,
       ],
       execArgv: ['--max-old-space-size=96', '--max-semi-space-size=2'],
       environment,
-      // Its memory is output tails, which are bounded; it is never replaced while it has children.
+      // Output tails bound its memory, and it must not be replaced while it has children.
       residentBytesMax: null,
       outlives,
       workOf: (task) => {
@@ -102,7 +102,7 @@ export class ShellExecutor extends RunHost<ChildWork> {
       if (part !== null || this.#kept === null) answer(part);
       else
         void this.#kept.read(wanted).then(answer, () => {
-          // Its files are damaged, or are just being removed.
+          // The files are corrupt or are being removed.
           answer(null);
         });
     };
@@ -118,7 +118,7 @@ export class ShellExecutor extends RunHost<ChildWork> {
 
   override stored(executions: readonly string[]): void {
     super.stored(executions);
-    // Each passes over what it has not had.
+    // Each host ignores executions it does not know.
     for (const host of this.#olderHosts) host.stored(executions);
   }
 
@@ -132,7 +132,7 @@ export class ShellExecutor extends RunHost<ChildWork> {
   }
 }
 
-/** In files, beside the end of the output that goes to the servers; 0: there are none. */
+/** Bytes of output to keep in files, in addition to the tail sent to the servers. 0 means no files. */
 function keptBytesOf({ outputBytesMax, keepOutputBytes = outputBytesMax, isSplit = false }: Task): number {
   return isSplit || keepOutputBytes > outputBytesMax ? keepOutputBytes : 0;
 }
@@ -142,7 +142,7 @@ function keptOutputOf(task: Task, directory: string | undefined): KeptOutput | n
   return bytesMax === 0 || directory === undefined ? null : { directory, bytesMax };
 }
 
-/** A text says what is wrong with the job's options. */
+/** Returns an error message if the job's options are invalid. */
 export function childWorkOf(
   task: Task,
   nodeEnvironment: Readonly<Record<string, string>>,
@@ -152,7 +152,7 @@ export function childWorkOf(
   const read = readShellOptions(task.config);
   if (read.type === 'faults') return faultsText('shell', read.faults, task.masked);
   const { options } = read;
-  // What is left out here the launcher adds, once it has looked up the user.
+  // The launcher adds the user's variables after looking up the user.
   const inherited = options.user === '' ? nodeEnvironment : withoutUser(nodeEnvironment);
   const environment = { ...inherited, ...options.environment, ...taskEnvironment(task) };
   const instead = directoryInstead();

@@ -12,7 +12,7 @@ import { StarterLauncher } from './system-starter-launcher.ts';
 
 const [niceness, launcherName, folder = '', aloneMs, directory = '', minFreeBytes] = process.argv.slice(2);
 const ownEnvironment = environmentForChildren(process.env, true);
-// Each takes what it can do, and leaves the rest to the one before it.
+// Each launcher handles the commands it can and passes the rest to the one it wraps.
 let launcher: Launcher = new SpawnLauncher();
 if (launcherName !== 'spawn') launcher = ShLauncher.create(launcher, ownEnvironment);
 if (launcherName === 'starter') launcher = StarterLauncher.create(launcher, ownEnvironment);

@@ -1,13 +1,13 @@
 /*
- * Starts the children of a shell host and waits for them, at half the processor time of a shell that does so. The host
- * (system-starter-launcher.ts) gives orders on descriptor 0 and reads reports from descriptor 1.
+ * Spawns and reaps the children of a shell host, using half the CPU time that a shell needs. The host
+ * (system-starter-launcher.ts) sends orders on descriptor 0 and reads reports from descriptor 1.
  *
- *   order ─► posix_spawn ─┬─ over at once ──► ENDED, with all its output
- *                         └─ still there ───► STARTED ─► the host opens the pipe, and says so with an order without words
+ *   order ─► posix_spawn ─┬─ exits quickly ─► ENDED, with all its output
+ *                         └─ still running ─► STARTED ─► the host opens the pipe and confirms with an empty order
  *                                                └─────► EXITED
  *
- * A child leads a session of its own, with default signals and nothing open but its input and output. This program never
- * reads what a longer run writes, so a run that writes without end holds up no other. It ends with its host.
+ * Each child leads its own session, with default signal handling and only stdio open. This program never reads the
+ * output of longer runs, so a run that writes continuously cannot block others. It exits when its host does.
  */
 #define _GNU_SOURCE
 #include <errno.h>
@@ -23,32 +23,32 @@
 #include <time.h>
 #include <unistd.h>
 
-/* The host sends no longer order. */
+/* The largest order that the host sends. */
 #define ORDER_BYTES_MAX 131072
-/* As much as a pipe holds, unless a child has changed that. */
+/* The capacity of a pipe, unless a child has changed it. */
 #define OUTPUT_BYTES_MAX 65536
-/* Most children are over sooner. */
+/* Most children exit within this time. */
 #define SHORT_MS 5
 
-/* Then follow texts that each end with a zero: directory, program, words and variables. */
+/* Followed by NUL-terminated strings: directory, program, arguments and environment variables. */
 struct order {
   uint32_t length, run, words, variables;
 };
 
 enum type { READY, ENDED, STARTED, EXITED, REFUSED };
 
-/* Then follows the output. */
+/* Followed by `length` bytes of output. */
 struct report {
   uint32_t length, run, type, pid;
-  /* ENDED, EXITED: as wait(2) gives it. STARTED: the pipe. READY: a descriptor that the host can try to open. */
+  /* ENDED, EXITED: the wait(2) status. STARTED: the pipe. READY: a descriptor for the host to test access. */
   uint32_t value;
 };
 
 struct child {
   struct child *next;
   uint32_t run;
-  pid_t pid;  /* 0: it has exited. */
-  int output; /* -1: read, or opened by the host. */
+  pid_t pid;  /* 0 after it has exited. */
+  int output; /* -1 once read here or opened by the host. */
   int is_told;
   int64_t started_ms;
 };
@@ -87,7 +87,7 @@ static void tell(struct child *child) {
   report((struct report){.run = child->run, .type = STARTED, .pid = child->pid, .value = child->output}, NULL);
 }
 
-/* Whether nobody can write any more, and what was written fits into a report. */
+/* Whether the pipe has no writers left and its contents fit in one report. */
 static int is_complete(int output) {
   struct pollfd state = {.fd = output};
   int length;
@@ -145,7 +145,7 @@ static char *read_list(char *text, uint32_t count, char **list) {
   return text;
 }
 
-/* The number of the child, or 0. */
+/* Returns the child's PID, or 0 on failure. */
 static pid_t spawn(struct order order, char *text, int output) {
   static char *lists[ORDER_BYTES_MAX + 2];
   char *directory = text, *program = directory + strlen(directory) + 1;
@@ -200,7 +200,7 @@ static void take_orders(void) {
   memmove(orders, orders + taken, length);
 }
 
-/* Tells of children that are no short ones. Gives how long the next one has until then; -1: there is none. */
+/* Reports children older than SHORT_MS as started. Returns the ms until the next one is due, or -1 if none. */
 static int tell_of_older(void) {
   int wait_ms = -1;
   int64_t ms = children == NULL ? 0 : now_ms();
@@ -208,7 +208,7 @@ static int tell_of_older(void) {
     if (child->is_told) continue;
     int left_ms = SHORT_MS - (int)(ms - child->started_ms);
     if (left_ms <= 0) tell(child);
-    else wait_ms = left_ms; /* The newest comes first, so the last one has the least time. */
+    else wait_ms = left_ms; /* The list is newest first, so the last child is due soonest. */
   }
   return wait_ms;
 }
@@ -216,7 +216,7 @@ static int tell_of_older(void) {
 static void on_child_signal(int number) { (void)number; }
 
 int main(void) {
-  /* It is handled only while this program waits. */
+  /* SIGCHLD is unblocked only during ppoll. */
   sigset_t none, child_signal;
   sigemptyset(&none);
   sigemptyset(&child_signal);

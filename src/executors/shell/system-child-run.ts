@@ -25,24 +25,24 @@ export interface ChildRunOptions extends ChildWork {
   readonly throttle: OutputThrottle;
   readonly room: GrowingRoom;
   readonly listProcesses: () => readonly ProcessFacts[];
-  /** Whether a list for this run alone is cheap enough. */
+  /** Whether listing all processes just for this run is cheap enough. */
   readonly mayLookAtOnce: () => boolean;
-  /** How many processes the kernel has ended for lack of memory: until the run began, and so far. */
+  /** The OOM kill count when the run started, and now. */
   readonly killsBefore: number;
   readonly kernelKills: () => number;
   readonly ended: (ending: Ending) => void;
 }
 
-/** KILL is repeated, for those that a look has missed while they began. What is alive after it is left behind, and named. */
+/** KILL is repeated to catch processes that forked during a scan. Any survivors are abandoned and reported. */
 const KILLS = 4;
 const KILL_AGAIN_MS = 500;
 /** How long a stop waits for the launcher to report the exit of a dead leader. After that, the whole run is terminated. */
 const EXIT_REPORT_MS = 5_000;
-/** What has so many times its limit, although it was told to end, gets no grace any more. */
+/** A run that uses this multiple of a limit is killed without a grace period. */
 const EXCESS = 2;
-/** Between looks for progress. */
+/** Interval between polls for progress. */
 const REPORT_MS = 1_000;
-/** Readers of an output may ask many times a second who holds it open. */
+/** How long to cache which process holds the output open; readers may ask many times a second. */
 const HOLDER_MS = 1_000;
 
 interface Exit {
@@ -51,9 +51,9 @@ interface Exit {
 }
 
 /**
- * One child process, the leader, with all that it starts. Left alone, it is over when the leader has ended and its output has come;
- * other processes live on as services, or are told to end, as the job says. Told to end, it is over when none of its processes is
- * left.
+ * One run: a child process (the leader) and its descendants. Normally the run ends once the leader has exited and its
+ * output has been read; remaining processes continue as services or are terminated, as the job specifies. A run that is
+ * being stopped ends only when none of its processes is left.
  *
  *   launch ─► started ──────────► exited ─► late output ─► ended
  *                │                              └ endsBackground
@@ -65,7 +65,7 @@ export class ChildRun implements LaunchListener {
   readonly output: RunOutput;
   readonly #mask: Mask;
   readonly #messages: ProgramMessages | null;
-  /** Null: it says in messages what it has to say. */
+  /** Null for programs that report through messages on stdout. */
   readonly #report: ReportFile | null;
   #reportFromMs = 0;
   readonly #processes: RunProcesses;
@@ -74,14 +74,14 @@ export class ChildRun implements LaunchListener {
   /** A stop that waits for the launcher to report the leader's start or exit. */
   #deferredStop: Stop | null = null;
   #graceMs = Number.POSITIVE_INFINITY;
-  /** `performance.now()` of the end of the grace; infinite until the first TERM. */
+  /** `performance.now()` at which the grace period ends; infinite until the first TERM. */
   #killAtMs = Number.POSITIVE_INFINITY;
   #isKilled = false;
-  /** What was alive at the last look, once it was told to stop. */
+  /** Processes alive at the last scan, once termination has started. */
   #survivors: readonly ProcessFacts[] = [];
   #exit: Exit | null = null;
   #late: LateOutput | null = null;
-  /** Processes that live on. */
+  /** Names of the processes left running. */
   #left = '';
   /** The run ends as soon as the output that is already in its pipes has been read. */
   #isDraining = false;
@@ -105,12 +105,12 @@ export class ChildRun implements LaunchListener {
     this.#report = options.hasMessages ? null : new ReportFile();
   }
 
-  /** Of its leader, once it runs. */
+  /** The leader's PID, once started. */
   get pid(): number | null {
     return this.#processes.leader;
   }
 
-  /** As its processes have it in their environment. */
+  /** The node's PID as set in the run's environment. */
   get nodePid(): string {
     return this.#options.command.environment['CARILLON_NODE_PID'] ?? '';
   }
@@ -129,7 +129,7 @@ export class ChildRun implements LaunchListener {
     launcher.launch({ ...command, environment: { ...command.environment, ...report } }, this);
   }
 
-  /** TERM to all its processes, KILL after the grace. The first reason counts, and the grace that ends first. */
+  /** Sends TERM to all processes, then KILL after the grace period. The first reason and the earliest deadline win. */
   stop(stop: Stop, graceMs = this.#options.command.graceMs): void {
     if (this.#isOver) return;
     this.#graceMs = Math.min(this.#graceMs, graceMs);
@@ -139,7 +139,7 @@ export class ChildRun implements LaunchListener {
       if (this.pid !== null) this.#exitTimer ??= setTimeout(() => this.#terminate(stop), EXIT_REPORT_MS);
       return;
     }
-    // With the leader its work has ended: nothing is stopped but those who read the rest of its output.
+    // The work ended with the leader, so only processes still reading its output are stopped.
     if (this.#exit !== null && !this.#isTold) this.#settle(this.#options.listProcesses(), true);
     this.#terminate(stop);
   }
@@ -157,7 +157,7 @@ export class ChildRun implements LaunchListener {
   #tell(graceMs: number): void {
     this.#graceMs = Math.min(this.#graceMs, graceMs);
     const killAtMs = performance.now() + this.#graceMs;
-    // Whoever asks again and again must not put it off.
+    // Repeated requests must not postpone the KILL.
     if (this.#killAtMs <= killAtMs) return;
     if (this.#killAtMs === Number.POSITIVE_INFINITY) this.#tellAll();
     this.#killAtMs = killAtMs;
@@ -165,7 +165,7 @@ export class ChildRun implements LaunchListener {
     this.#killTimer = setTimeout(() => this.#kill(), this.#graceMs);
   }
 
-  /** Compares what it has with its limits, and looks after those that a signal to the group does not reach. */
+  /** Enforces the run's limits and tracks processes that a signal to the group does not reach. */
   check(processes: readonly ProcessFacts[]): void {
     if (this.#exit !== null && !this.#isTold) this.#settle(processes);
     if (this.pid === null || this.#isOver) return;
@@ -176,12 +176,15 @@ export class ChildRun implements LaunchListener {
     if (memoryBytesMax !== null) this.#limit(memoryBytesOf(members, memoryBytesMax), memoryBytesMax, MEMORY_STOP);
     if (!this.#isTold) return;
     this.#survivors = this.#processes.allIn(processes);
-    // What forks faster than it is killed is met again and again.
+    // Keep killing, in case processes fork faster than they die.
     if (this.#isKilled) for (const { pid } of this.#survivors) signal(pid, 'SIGKILL');
     if (this.#survivors.length === 0 && this.#openOutputs.size === 0 && this.#exit !== null) this.#end(this.#exit);
   }
 
-  /** Why it goes on although its leader has ended; undefined: the leader runs, or all is over. */
+  /**
+   * Returns the process that holds the output open after the leader's exit; undefined before the exit and after the
+   * end.
+   */
   waitsFor(): Holder | undefined {
     if (this.#exit === null || this.#isOver || this.#openOutputs.size === 0) return undefined;
     const nowMs = performance.now();
@@ -248,7 +251,7 @@ export class ChildRun implements LaunchListener {
     if (value > max) this.stop(stop, value > EXCESS * max ? 0 : undefined);
   }
 
-  /** TERM, once: what is started afterwards clears up. */
+  /** Sends TERM only once, so that cleanup processes started afterwards can finish. */
   #tellAll(): void {
     const all = this.#processes.allIn(this.#options.listProcesses());
     if (this.#exit !== null) {
@@ -282,13 +285,15 @@ export class ChildRun implements LaunchListener {
     if (this.#isOver || this.#isDraining || this.#exit === null || this.#openOutputs.size > 0) return;
     const { endsBackground, listProcesses, mayLookAtOnce } = this.#options;
     if (this.#isTold) {
-      // Nearly always nobody is left, and it need not wait for the next look at all runs.
+      // Usually no process is left, so do not wait for the next periodic scan.
       if (mayLookAtOnce()) this.check(listProcesses());
     } else if (endsBackground || this.#processes.hasGroup) this.#settle(listProcesses());
     else this.#end(this.#exit);
   }
 
-  /** The leader has ended: ends the run, unless output is still to come. In a hurry only the rest of a pipe is waited for. */
+  /**
+   * After the leader's exit, ends the run unless more output is expected. `isInHurry` waits only for pipeline readers.
+   */
   #settle(processes: readonly ProcessFacts[], isInHurry = false): void {
     const exit = this.#exit;
     if (this.#isOver || this.#isDraining || exit === null) return;
@@ -351,7 +356,7 @@ export class ChildRun implements LaunchListener {
 
 const OUT_OF_MEMORY: Stop = { outcome: 'failed', reason: 'out of memory: the kernel ended a process' };
 const NAMES_MAX = 5;
-/** A run may last longer than the 24 days of a timer of Node. */
+/** Supports timeouts beyond the 24-day limit of Node's timers. */
 const CLOCK = new SystemClock();
 
 function namesOf(processes: readonly ProcessFacts[]): string {

@@ -1,9 +1,9 @@
-/** What the exit of a run does not say itself: that memory ran out, or who could not start a command where. */
+/** Explains what an exit status leaves open: an OOM kill, or why a command could not be started. */
 import { readFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import type { ChildCommand } from '../hosts/launcher.ts';
 
-/** How many processes the kernel has ended for lack of memory: in the cgroup of this one, or on the whole machine. 0: nobody counts them. */
+/** Returns the OOM kill count of this process's cgroup or else of the machine, or 0 if it is unavailable. */
 export function kernelKills(read: (path: string) => string = (path) => readFileSync(path, 'latin1')): number {
   const groups = textOf(read, '/proc/self/cgroup');
   const [, group = ''] = /^0::(.*)$/m.exec(groups) ?? [];
@@ -11,7 +11,7 @@ export function kernelKills(read: (path: string) => string = (path) => readFileS
   for (const path of [
     `/sys/fs/cgroup${group}/memory.events`,
     `/sys/fs/cgroup/memory${older}/memory.oom_control`,
-    // A container may see its own cgroup there, and the path that it has on the machine: `docker run --cgroupns host`.
+    // With `docker run --cgroupns host`, a container's cgroup is mounted at the root but reported by its host path.
     '/sys/fs/cgroup/memory.events',
     '/sys/fs/cgroup/memory/memory.oom_control',
     '/proc/vmstat',
@@ -22,7 +22,7 @@ export function kernelKills(read: (path: string) => string = (path) => readFileS
   return 0;
 }
 
-/** For exit codes by which a shell says that it could not start a command. */
+/** Explains the shell's exit codes 126 and 127. */
 export function notStartedText(exitCode: number, { user, directory, environment }: ChildCommand): string {
   const what = exitCode === 127 ? 'a command was not found' : 'a command may not be executed';
   const where = `as ${user || ownName()} in ${directory || process.cwd()}`;
@@ -41,7 +41,7 @@ function textOf(read: (path: string) => string, path: string): string {
   try {
     return read(path);
   } catch {
-    // Another version of cgroups, or another system.
+    // A different cgroup version, or not Linux.
     return '';
   }
 }

@@ -1,4 +1,4 @@
-/** Where run hosts can be found by the next start of their node: a socket for each, in a folder of the data directory. */
+/** Unix sockets through which a restarted node finds its run hosts: one per host, in a folder of the data directory. */
 import { closeSync, constants, mkdirSync, openSync, readdirSync, rmSync } from 'node:fs';
 import { connect, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
@@ -6,10 +6,10 @@ import { type FromOlderHost, LineReader, type ToOlderHost } from './host-lines.t
 
 const ENDING = '.socket';
 
-/** Listens there; the folder is made, for its owner only. Throws, or the server tells of an error. */
+/** Creates the folder, accessible only to its owner, and listens in it. May throw, or emit `error` on the server. */
 export function listenInFolder(server: Server, folder: string): void {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
-  // Stays open: by this path the socket is removed when the server closes.
+  // Kept open because the socket is unlinked through this path when the server closes.
   const opened = openFolder(folder);
   server.listen(shortPath(opened, `${process.pid}${ENDING}`));
 }
@@ -18,12 +18,12 @@ export function socketsIn(folder: string): readonly string[] {
   try {
     return readdirSync(folder).filter((name) => name.endsWith(ENDING));
   } catch {
-    // No host has ever been there.
+    // No host has created the folder yet.
     return [];
   }
 }
 
-/** Null where nobody listens any more; then the socket is removed. */
+/** Returns null and removes the socket file if nothing is listening. */
 export async function connectTo(folder: string, name: string): Promise<Socket | null> {
   const opened = openFolder(folder);
   const socket = connect(shortPath(opened, name));
@@ -36,7 +36,7 @@ export async function connectTo(folder: string, name: string): Promise<Socket | 
   return isThere ? socket : null;
 }
 
-/** Hears what comes through a socket. Whoever does not speak in such lines is cut off. */
+/** Reads messages from a socket, and destroys it on malformed input. */
 export function hearLines<Message extends FromOlderHost | ToOlderHost>(
   socket: Socket,
   hear: (message: Message) => void,
@@ -61,7 +61,7 @@ function openFolder(folder: string): number {
   return openSync(folder, constants.O_RDONLY | constants.O_DIRECTORY);
 }
 
-/** The system takes no path of a socket above 107 bytes, and data directories may lie deep. */
+/** Socket paths are limited to 107 bytes, and the data directory's path may be longer. */
 function shortPath(folder: number, name: string): string {
   return `/proc/self/fd/${folder}/${name}`;
 }

@@ -8,8 +8,8 @@ import type { ChildCommand, Launcher, LaunchListener } from '../hosts/launcher.t
 import { findProgram } from '../hosts/system-environment.ts';
 
 /**
- * Chooses the program that reads a command: `/bin/sh`, a shell that knows `pipefail`, or the interpreter that a script names in its
- * first line. `next` starts it.
+ * Chooses the interpreter for a command: `/bin/sh`, a shell that supports `pipefail`, or the one in the script's
+ * shebang line. `next` starts it.
  */
 export class InterpreterLauncher implements Launcher {
   readonly #next: Launcher;
@@ -23,7 +23,7 @@ export class InterpreterLauncher implements Launcher {
     const { interpreter, isPipefail, words } = command;
     const [program, , line = ''] = words;
     const isScript = interpreter !== null && (!isShell(interpreter) || isThere(interpreter, command));
-    // A script for a shell that is not on this node goes to `/bin/sh`, which can read most of them.
+    // If the requested shell is not installed, fall back to `/bin/sh`, which can run most scripts.
     const reader = isScript ? interpreter : [program];
     const needsPipefail = isPipefail && (isScript ? isShell(interpreter) : program === '/bin/sh');
     const shell = needsPipefail ? this.#withPipefail(reader) : reader;
@@ -57,7 +57,7 @@ export class InterpreterLauncher implements Launcher {
     );
   }
 
-  /** Undefined if no shell of this node knows it. */
+  /** Returns undefined if no installed shell supports `pipefail`. */
   #withPipefail([program = '', ...rest]: readonly string[]): readonly string[] | undefined {
     if (program !== '/bin/sh') return [program, ...rest, ...PIPEFAIL];
     this.#pipefailShell ??= SHELLS.find(knowsPipefail);
@@ -66,7 +66,10 @@ export class InterpreterLauncher implements Launcher {
 }
 
 const PIPEFAIL = ['-o', 'pipefail'];
-/** The first that knows `pipefail` is taken: Debian's `/bin/sh` does not. With `xpg_echo` bash prints as other shells do. */
+/**
+ * The first shell that supports `pipefail` is used; Debian's `/bin/sh` does not. `xpg_echo` makes bash's `echo` match
+ * other shells.
+ */
 const SHELLS: readonly (readonly string[])[] = [
   ['/bin/sh'],
   ['bash', '-O', 'xpg_echo'],
@@ -83,7 +86,7 @@ function knowsPipefail([program = '', ...rest]: readonly string[]): boolean {
   return spawnSync(program, probe, { stdio: 'ignore', timeout: PROBE_MS }).status === 0;
 }
 
-/** Also the program that `env` is to find. */
+/** For `env`, also checks the program that it runs. */
 function isThere(interpreter: readonly string[], { environment, directory }: ChildCommand): boolean {
   const [program = '', argument = ''] = interpreter;
   const programs = program.endsWith('/env')
@@ -92,13 +95,13 @@ function isThere(interpreter: readonly string[], { environment, directory }: Chi
   return programs.every((name) => findProgram(name, environment['PATH'] ?? '', directory) !== undefined);
 }
 
-/** In a directory of its own, under the name of the job, which `$0` and lists of processes show. */
+/** Writes the script to its own directory, named after the job so that `$0` and process listings show that name. */
 function writeScript(text: string, { user, environment }: ChildCommand): string {
   const directory = mkdtempSync(join(tmpdir(), 'carillon-script-'));
   const file = join(directory, environment['CARILLON_JOB'] || 'script');
   writeFileSync(file, text, { mode: 0o600 });
   if (user !== '') {
-    // Another user is to read it.
+    // The job's user must be able to read it.
     chmodSync(directory, 0o711);
     chmodSync(file, 0o644);
   }

@@ -5,7 +5,7 @@ import type { OutputPart, PartWanted } from '../executor.ts';
 import { changesWithin } from '../streams.ts';
 import { type OutputEnd, readEnd, readPiece } from './system-output-files.ts';
 
-/** Of one node. The oldest go first. */
+/** Retention limits per node. The oldest outputs are deleted first. */
 const BYTES_MAX = 1_000_000_000;
 const COUNT_MAX = 10_000;
 const AGE_MS_MAX = 7 * 24 * 3_600_000;
@@ -16,13 +16,13 @@ interface Kept {
   readonly endedMs: number;
 }
 
-/** The files of outputs whose runs have ended on this node, until there are too many or they are too old. */
+/** Retains the output files of runs that finished on this node, subject to size, count and age limits. */
 export class KeptOutputs {
   readonly #directory: string;
   /** Oldest first. */
   readonly #kept = new Map<string, Kept>();
   readonly #timer: NodeJS.Timeout;
-  /** Of the output that was read last: a reader takes many parts of it. */
+  /** Caches the metadata of the last output read, since a reader fetches many ranges. */
   #last: { readonly execution: string; readonly end: OutputEnd | undefined } | null = null;
 
   constructor(directory: string) {
@@ -34,14 +34,14 @@ export class KeptOutputs {
     return join(this.#directory, execution);
   }
 
-  /** Whether or not it has files. */
+  /** Registers a finished run. Does nothing if it has no files. */
   ended(execution: string, bytes: number): void {
     if (!existsSync(this.directoryOf(execution))) return;
     this.#kept.set(execution, { bytes, endedMs: Date.now() });
     this.#makeRoom();
   }
 
-  /** Null: there is nothing from this place on. */
+  /** Returns null if there is no output at or after the offset. */
   async read({ execution, from, bytesMax }: PartWanted): Promise<OutputPart | null> {
     if (!this.#kept.has(execution)) return null;
     const directory = this.directoryOf(execution);
@@ -58,7 +58,7 @@ export class KeptOutputs {
     clearInterval(this.#timer);
   }
 
-  /** What an earlier life of the node has left, but for what still runs and writes. */
+  /** Adopts the files left by an earlier boot, except those of runs that are still writing. */
   async takeOver(running: ReadonlySet<string>): Promise<void> {
     const found: [string, Kept][] = [];
     const left = await readdir(this.#directory).catch(() => []);

@@ -1,17 +1,18 @@
 /**
- * How long a run goes on after its first process has ended. Two kinds of processes may still hold its output open:
+ * Decides how long a run continues after its first process has exited. Two kinds of process may still hold its output
+ * open:
  *
- *   cmd > >(tee log)     `tee` reads the rest of a pipe into which nobody writes any more: it is about to end, and is waited for
- *   service & echo ok    `service` lives for itself: the run ends without it, once no output comes
+ *  cmd > >(tee log)     `tee` drains a pipe that has no writer left. It is about to exit, so the run waits for it.
+ *  service & echo ok    `service` is independent. The run ends without it once the output goes quiet.
  */
 import { readdirSync, readlinkSync } from 'node:fs';
 import { holdsOutput, type ProcessFacts } from '../hosts/system-processes.ts';
 
-/** Nothing was written for so long, and nobody worked. */
+/** The run ends after this long without output or process activity. */
 const QUIET_MS = 500;
-/** The same for those who read the rest of a pipe: they may wait for a network. */
+/** The quiet period for pipeline readers, which may be waiting for the network. */
 const READERS_QUIET_MS = 10_000;
-/** A service that prints without end is left at this age of the end. */
+/** Maximum wait after the exit, for services that never stop printing. */
 const LATE_MS_MAX = 5_000;
 
 export class LateOutput {
@@ -19,7 +20,7 @@ export class LateOutput {
   #quietSinceMs = this.#sinceMs;
   #writtenBytes = 0;
 
-  /** To be asked again and again with those who are left, and all that was written. */
+  /** Call repeatedly with the remaining processes and the total bytes written. */
   isOver(left: readonly ProcessFacts[], writtenBytes: number): boolean {
     const nowMs = performance.now();
     const holders = left.filter(({ pid }) => holdsOutput(pid));
@@ -32,7 +33,7 @@ export class LateOutput {
   }
 }
 
-/** Those whose input is a pipe that nobody fills any more, but for others of them. */
+/** Returns the processes whose stdin is a pipe with no writers other than such processes. */
 export function lastReaders(left: readonly ProcessFacts[]): readonly ProcessFacts[] {
   const pipes = new Map(left.map((one) => [one, pipesOf(one.pid)]));
   let readers = left.filter((one) => pipes.get(one)?.input !== undefined);
@@ -57,7 +58,7 @@ function pipesOf(pid: number): OpenPipes {
     const [input] = pipes.filter(([file]) => file === '0').map(([, target]) => target);
     return { input, others: pipes.filter(([file]) => file !== '0').map(([, target]) => target) };
   } catch {
-    // It has ended, or belongs to another user.
+    // The process has exited or belongs to another user.
     return { input: undefined, others: [] };
   }
 }

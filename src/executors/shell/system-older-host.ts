@@ -1,4 +1,4 @@
-/** A run host that an earlier start of this node has left, with what still runs there. The host's end is `system-outliving.ts`. */
+/** The node's connection to a run host left by an earlier boot. The host's side is `system-outliving.ts`. */
 import type { Socket } from 'node:net';
 import { tellingSlow } from '../../base/slow-work.ts';
 import { SystemClock } from '../../base/system-clock.ts';
@@ -10,13 +10,12 @@ import { isStartedBy, listProcesses, signal } from '../hosts/system-processes.ts
 import { type FromOlderHost, lineOfMessage, type OutlivingRun, type ToOlderHost } from './host-lines.ts';
 import { connectTo, hearLines, socketsIn } from './system-host-sockets.ts';
 
-/** It answers at once, unless the machine has no time for it. */
+/** A host responds immediately unless the machine is overloaded. */
 const ANSWER_MS = 60_000;
 const CLOSE_MS = 10_000;
-/** For parts of outputs that are not answered yet. */
+/** Limit on pending output reads. */
 const QUESTIONS_MAX = 10_000;
 
-/** All that are there. */
 export async function findOlderHosts(folder: string, log: Log): Promise<readonly OlderHost[]> {
   const clock = new SystemClock({ unref: true });
   const found = await Promise.all(
@@ -36,10 +35,10 @@ export class OlderHost {
   readonly #socket: Socket;
   readonly #open = new Map<string, { readonly run: OutlivingRun; readonly ended: (ending: Ending) => void }>();
   readonly #closed: Promise<void>;
-  /** False: it does not say what it has. */
+  /** Resolves to false if the host does not list its runs. */
   readonly hasAnswered: Promise<boolean>;
   readonly #questions = new Map<number, (part: OutputPart | null) => void>();
-  /** The host may still answer what it was asked by earlier starts of the node: their numbers were lower. */
+  /** Starts from the clock so that late responses to earlier boots cannot match a new request ID. */
   #lastQuestion = Date.now();
   #runs: readonly ResumedRun[] = [];
   #isLeft = false;
@@ -63,7 +62,7 @@ export class OlderHost {
     });
   }
 
-  /** What it had when it was found. */
+  /** The runs that the host had when it was found. */
   get runs(): readonly ResumedRun[] {
     return this.#runs;
   }
@@ -91,7 +90,7 @@ export class OlderHost {
     if (!this.#isLeft && !this.#socket.destroyed) this.#say({ type: 'stored', executions });
   }
 
-  /** What still runs there goes on once more. Gives the executions. */
+  /** Detaches the remaining runs again and returns their executions. */
   leave(): readonly string[] {
     const left = [...this.#open.keys()];
     this.#isLeft = true;
@@ -100,7 +99,7 @@ export class OlderHost {
     return left;
   }
 
-  /** Ends what runs there. */
+  /** Terminates the host's runs. */
   async close(): Promise<void> {
     if (this.#isLeft || this.#socket.destroyed) return;
     this.#say({ type: 'end' });
@@ -128,7 +127,7 @@ export class OlderHost {
     }
   }
 
-  /** It has ended, and with it whoever watches over its children. */
+  /** The host has exited, so nothing supervises its children any more. */
   #onGone(): void {
     for (const answer of this.#questions.values()) answer(null);
     this.#questions.clear();

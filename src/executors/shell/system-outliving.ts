@@ -1,8 +1,8 @@
 /**
- * Lets the children of a shell host outlive their node. The host goes on while nobody hears it, keeps what ended, and tells the
- * next start of the node, which finds it by a socket. At the host's end; the node's is `system-older-host.ts`.
+ * Lets a shell host's children outlive their node. The host keeps running without a node, retains the endings, and
+ * reports them when the restarted node connects to its socket. The node's side is `system-older-host.ts`.
  *
- *   node ─IPC─► host ─► children        node dies, or lets go        next node ─socket─► host ─► the same children
+ *  node ─IPC─► host ─► children        node dies or detaches        next node ─socket─► host ─► the same children
  */
 import { execFile } from 'node:child_process';
 import { createServer, type Socket } from 'node:net';
@@ -16,15 +16,15 @@ import { hearLines, listenInFolder } from './system-host-sockets.ts';
 
 export interface OutlivingOptions {
   readonly folder: string;
-  /** By it the host ends in time what starts anew elsewhere. */
+  /** Tells the host when to terminate attempts that are retried elsewhere. */
   readonly lease: NodeLease;
-  /** What runs without its node for so long is ended. The leader calls it lost a little later. */
+  /** Work is terminated after this long without a node. The leader marks it lost slightly later. */
   readonly aloneMs: number;
 }
 
 const ANSWER_MS = 5_000;
 
-/** What a next node says that the host itself heeds. A later build may say more. */
+/** Message types forwarded to the host. Newer builds may send others, which are ignored. */
 const TO_HOST: ReadonlySet<string> = new Set(['cancel', 'read', 'kept-until']);
 
 export class Outliving implements Afterlife<ChildWork> {
@@ -32,19 +32,19 @@ export class Outliving implements Afterlife<ChildWork> {
   readonly #options: OutlivingOptions;
   readonly #runs = new KeptRuns<OutlivingRun>();
   readonly #server = createServer((socket) => this.#welcome(socket));
-  /** The node that has come back. */
+  /** The connection to the restarted node. */
   #node: Socket | null = null;
   #aloneTimer: NodeJS.Timeout | undefined;
   #canBeFound = false;
   #isEnding = false;
-  /** With the whole machine: no next node comes. */
+  /** The machine is shutting down, so the node will not return. */
   #isShutDown = false;
 
   constructor(host: Host<ChildWork>, options: OutlivingOptions) {
     this.#host = host;
     this.#options = options;
     this.#server.on('listening', () => (this.#canBeFound = true));
-    // A file system without sockets, say: then children end with their node.
+    // For example, a file system without socket support. Children then end with their node.
     this.#server.on('error', () => (this.#canBeFound = false));
     try {
       listenInFolder(this.#server, options.folder);
@@ -58,7 +58,7 @@ export class Outliving implements Afterlife<ChildWork> {
     this.#runs.given({ execution, run, job, graceMs, nodePid, startedAtMs: Date.now() });
   }
 
-  /** What the host says, whoever hears it. */
+  /** Observes every message that the host sends, whether or not a node is connected. */
   told(message: FromHost): void {
     if (message.type === 'part') this.#node?.write(lineOfMessage(message));
     if (message.type !== 'ended') return;
@@ -73,7 +73,7 @@ export class Outliving implements Afterlife<ChildWork> {
     this.#endIfDone();
   }
 
-  /** The node is gone, without a word that all is to end. */
+  /** The node has disconnected without sending `end`. */
   left(): void {
     if (this.#hasNode || this.#isEnding) return;
     if (!this.#canBeFound || this.#runs.isEmpty || this.#isShutDown) return this.end();
@@ -81,17 +81,17 @@ export class Outliving implements Afterlife<ChildWork> {
     this.#aloneTimer = setTimeout(() => this.end(), this.#options.aloneMs);
   }
 
-  /** When a machine shuts down, systemd sends TERM to all that is left, and waits for it. */
+  /** On machine shutdown, systemd sends TERM to all remaining processes and waits for them. */
   terminated(): void {
     if (!this.#hasNode) return this.end();
-    // Elsewhere a TERM to all processes at once is the node's business, which may be started again.
+    // Outside a shutdown, leave a TERM sent to all processes to the node, which may be restarting.
     execFile('systemctl', ['is-system-running'], { timeout: ANSWER_MS }, (_error, state) => {
       this.#isShutDown ||= state.trim() === 'stopping';
       if (this.#isShutDown) this.left();
     });
   }
 
-  /** Ends what runs, and then this process. */
+  /** Terminates running work, then exits. */
   end(): void {
     if (this.#isEnding) return;
     this.#isEnding = true;
@@ -100,7 +100,7 @@ export class Outliving implements Afterlife<ChildWork> {
     const look = (): void => {
       if (this.#host.runCount > 0) return;
       clearInterval(timer);
-      // What was said last is still to leave.
+      // Flush pending messages before exiting.
       if (this.#node === null) process.exit(0);
       this.#node.end(() => process.exit(0));
     };
@@ -135,7 +135,7 @@ export class Outliving implements Afterlife<ChildWork> {
     else if (TO_HOST.has(message.type)) this.#host.receive(message);
   }
 
-  /** New work goes to a host of the new node. */
+  /** A detached host gets no new work, so it exits once it is empty. */
   #endIfDone(): void {
     if (!process.connected && this.#runs.isEmpty) this.end();
   }

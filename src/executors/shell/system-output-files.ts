@@ -1,7 +1,7 @@
 /**
- * An output that is too long for memory, in files of a directory of its own on the node that runs it. Each holds a stretch, and
- * is named after the place of its first byte; what the disk did not take is missing between two of them. `end` says what there
- * was in all, once it is over.
+ * Stores output that is too long for memory in a per-execution directory on the node. Each file holds a contiguous
+ * range and is named after its first byte offset; data that could not be written leaves a gap between files. The file
+ * `end` records the totals once the output is complete.
  */
 import { type FileHandle, mkdir, open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -13,21 +13,21 @@ export interface Piece {
   readonly bytes: Uint8Array;
 }
 
-/** How an output ended. */
+/** The contents of the `end` file. */
 export interface OutputEnd {
   readonly writtenBytes: number;
-  /** What lies before this place is only there because files go as a whole. */
+  /** Data before this offset is past retention and remains only because files are deleted whole. */
   readonly keptFrom: number;
   readonly changes: readonly StreamChange[];
 }
 
-/** So many hold what is to be kept, and one more what goes next. */
+/** The retained output is spread over this many files, plus the one that is deleted next. */
 const FILES = 16;
-/** In one go. */
+/** Target size of one write. */
 const WRITE_BYTES = 1024 * 1024;
-/** What waits for the disk. What comes when there is so much is not kept here. */
+/** Limit on the write buffer. Output that arrives while it is full is not written to files. */
 const WAITING_BYTES_MAX = 8 * 1024 * 1024;
-/** Each piece costs some memory, however short it is. */
+/** Memory overhead per buffered piece. */
 const PIECE_BYTES = 64;
 const END = 'end';
 
@@ -35,15 +35,15 @@ export class OutputFiles {
   readonly #directory: string;
   readonly #bytesMax: number;
   readonly #room: GrowingRoom;
-  /** The files, oldest first: where each begins, and how much it holds. */
+  /** Oldest first. */
   readonly #files: { readonly start: number; bytes: number }[] = [];
   #file: FileHandle | null = null;
-  /** Of the newest file. */
+  /** End offset of the newest file. */
   #end = 0;
   #waiting: Piece[] = [];
   #waitingBytes = 0;
   #writing: Promise<void> | null = null;
-  /** The disk has failed: what follows is missing. */
+  /** Set after a disk error; later output is dropped. */
   #isBroken = false;
 
   constructor(directory: string, bytesMax: number, room: GrowingRoom) {
@@ -61,7 +61,7 @@ export class OutputFiles {
     });
   }
 
-  /** What follows `from`, or comes next after it; null: nothing. */
+  /** Reads from `from`, or from the next stored offset after it. Returns null if there is none. */
   async read(from: number, bytesMax: number): Promise<Piece | null> {
     const waiting = this.#waiting.find((piece) => piece.from <= from && piece.from + piece.bytes.length > from);
     if (waiting === undefined) return readPiece(this.#directory, from, bytesMax);
@@ -70,7 +70,7 @@ export class OutputFiles {
 
   async close({ writtenBytes, changes }: Omit<OutputEnd, 'keptFrom'>): Promise<void> {
     while (this.#writing !== null) await this.#writing;
-    // Some disks say only now that they have not taken all: that is missing.
+    // Some file systems report write errors only on close. That data is lost.
     await this.#file?.close().catch(() => {});
     for (const { bytes } of this.#files) this.#room.giveBack(bytes);
     if (this.#files.length === 0) return;
@@ -84,9 +84,9 @@ export class OutputFiles {
         const hasRoom = await this.#room.isLeft();
         const pieces = this.#nextPieces();
         const bytes = Buffer.concat(pieces.map((piece) => piece.bytes));
-        // Without room they are missing, and what comes later may be kept again.
+        // Without disk space the pieces are dropped, but later ones may be stored again.
         if (hasRoom) await this.#append(pieces[0]?.from ?? 0, bytes);
-        // Until now a reader finds them here.
+        // Removed only now so that readers can find them during the write.
         this.#waiting.splice(0, pieces.length);
         this.#waitingBytes -= bytes.length + PIECE_BYTES * pieces.length;
       }
@@ -96,7 +96,7 @@ export class OutputFiles {
     }
   }
 
-  /** Those that follow one another without a gap. */
+  /** Returns the next contiguous pieces. */
   #nextPieces(): readonly Piece[] {
     const pieces: Piece[] = [];
     let end = this.#waiting[0]?.from ?? 0;
@@ -132,14 +132,14 @@ export class OutputFiles {
   }
 }
 
-/** Null: there is nothing at this place or after it. */
+/** Returns null if there is no data at or after `from`. */
 export async function readPiece(directory: string, from: number, bytesMax: number): Promise<Piece | null> {
   const starts = await startsIn(directory);
   const last = starts.findLastIndex((start) => start <= from);
   for (const start of starts.slice(Math.max(0, last))) {
     const place = Math.max(from, start);
     const bytes = await readBytes(join(directory, nameOf(start)), place - start, bytesMax).catch(() => null);
-    // Null: it was the oldest and has just gone, or the disk does not give it back. So it is missing.
+    // Null: the file was just rotated out or is unreadable, so skip it.
     if (bytes !== null && bytes.length > 0) return { from: place, bytes };
   }
   return null;
@@ -155,7 +155,7 @@ async function readBytes(path: string, from: number, bytesMax: number): Promise<
   }
 }
 
-/** Undefined where the node died before the output had ended, or the disk has not taken all of it. */
+/** Returns undefined if the node died before the output ended, or the file was not fully written. */
 export async function readEnd(directory: string): Promise<OutputEnd | undefined> {
   try {
     return JSON.parse(await readFile(join(directory, END), 'utf8')) as OutputEnd;

@@ -6,8 +6,8 @@ const WINDOW_MS = 20;
 const DRAIN_TURNS = 3;
 
 /**
- * Reads what children write, all runs together at most `bytesPerSecond`, so that children that write without end take a
- * bounded share of a core here: their pipes fill, and they wait.
+ * Limits the combined output rate of all children to `bytesPerSecond`, so that reading it takes a bounded share of a
+ * core. Children that write faster block on their full pipes.
  */
 export class OutputThrottle {
   readonly #windowBytes: number;
@@ -21,7 +21,7 @@ export class OutputThrottle {
     this.#leftBytes = this.#windowBytes;
   }
 
-  /** Calls `ended` once the stream is over, in whatever way. */
+  /** Calls `ended` when the stream closes, for any reason. */
   attach(stream: Readable, write: (bytes: Uint8Array) => void, ended: () => void): void {
     stream.on('data', (bytes: Uint8Array) => {
       write(bytes);
@@ -31,7 +31,7 @@ export class OutputThrottle {
       stream.pause();
       this.#paused.add(stream);
     });
-    // A pipe that breaks has no more to say; what came before is kept.
+    // A broken pipe just ends the output; earlier data is kept.
     stream.on('error', () => {});
     stream.on('close', () => {
       this.#paused.delete(stream);

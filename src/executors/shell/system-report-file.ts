@@ -4,18 +4,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Report, readReport } from '../report-text.ts';
 
-/** Of a longer file the end counts. */
+/** Only the end of a longer file is read. */
 const BYTES_MAX = 1024 * 1024;
-/** A job may make a link of the name. It must not read by this process what its own user cannot. */
+/** Never follow links: a job must not use this process to read files that its own user cannot. */
 const FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 const NOTHING: Report = {};
 
-/** The file in which one job may report. The job makes it: one that reports nothing costs a look for the name. */
+/** A job's report file. The job creates it, so a job that reports nothing costs only an `lstat`. */
 export class ReportFile {
   readonly path = join(tmpdir(), `carillon-${randomUUID()}`);
   #stamp = '';
 
-  /** Null: nothing is new since the last look. */
+  /** Returns null if the file has not changed since the last call. */
   look(): Report | null {
     const stamp = this.#stampNow();
     if (stamp === this.#stamp) return null;
@@ -23,19 +23,19 @@ export class ReportFile {
     return this.#read();
   }
 
-  /** The job has ended. */
+  /** Reads and deletes the report once the job has ended. */
   take(): Report {
     if (this.#stampNow() === '') return NOTHING;
     const report = this.#read();
     try {
       unlinkSync(this.path);
     } catch {
-      // It belongs to another user, in a directory that keeps such files.
+      // It belongs to another user, in a sticky directory.
     }
     return report;
   }
 
-  /** Another text after each change; '': there is no such name. Whatever the job has made of it must not end this process. */
+  /** Returns a string that changes with the file; empty if it is missing. Never throws, whatever the job put there. */
   #stampNow(): string {
     try {
       const stat = lstatSync(this.path, { throwIfNoEntry: false });
@@ -61,7 +61,7 @@ export class ReportFile {
         closeSync(file);
       }
     } catch {
-      // A link, a directory, or nothing that can be read.
+      // A link, a directory or an unreadable file.
       return NOTHING;
     }
   }

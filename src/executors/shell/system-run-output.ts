@@ -11,22 +11,22 @@ import { OutputFiles } from './system-output-files.ts';
 export interface RunOutputOptions {
   readonly outputBytesMax: number;
   readonly kept: KeptOutput | null;
-  /** For what is kept of all runs. */
+  /** The disk budget shared by all runs. */
   readonly room: GrowingRoom;
-  /** Hides secrets before anything is kept. */
+  /** Redacts secrets before anything is kept. */
   readonly mask?: Mask;
 }
 
-/** A disk that stands still must not keep a run from its end. */
+/** A stalled disk must not prevent a run from ending. */
 const CLOSE_MS = 2_000;
 
-/** What one attempt writes: its end in memory, and in files where the job has more of it kept or its streams told apart. */
+/** An attempt's output: the tail in memory, plus files if the job keeps more output or splits its streams. */
 export class RunOutput {
   readonly tail: Tail;
   readonly #keptBytesMax: number;
   readonly #files: OutputFiles | null;
   readonly #streams = new Streams();
-  /** Of each stream, the beginning of a character: whole ones only stand beside those of the other stream. */
+  /** Each stream's incomplete UTF-8 sequence, buffered so that streams interleave only at character boundaries. */
   readonly #begun = new Map<StreamName, Uint8Array>();
   readonly #mask: Mask | undefined;
   readonly #masking = new Map<StreamName, MaskStream | undefined>();
@@ -70,7 +70,7 @@ export class RunOutput {
     return { from: start, bytes, writtenBytes, ...(streams.length === 0 ? {} : { streams }) };
   }
 
-  /** Nothing is written any more. */
+  /** Flushes buffered bytes at the end of the output. */
   end(): Tail {
     for (const [stream, masking] of this.#masking) if (masking !== undefined) this.#take(masking.end(), stream);
     this.#masking.clear();
@@ -79,7 +79,7 @@ export class RunOutput {
     return this.tail;
   }
 
-  /** Calls `closed` once others can read the files, and at once where there are none. */
+  /** Calls `closed` once the files are readable by others, or immediately if there are none. */
   close(closed: () => void): void {
     if (this.#files === null) return closed();
     const { changes } = this.#streams;

@@ -1,10 +1,10 @@
 import { isStartedBy, isThere, membersOf, type ProcessFacts, readProcess, signal } from '../hosts/system-processes.ts';
 
-/** The processes of one run: its leader, and all that this has started. */
+/** The processes of one run: its leader and all descendants. */
 export class RunProcesses {
   readonly #execution: string;
   readonly #nodePid: string;
-  /** Null until it runs. */
+  /** Null until started. */
   leader: number | null = null;
   hasLeaderEnded = false;
 
@@ -20,7 +20,7 @@ export class RunProcesses {
     return facts === undefined ? isThere(this.leader) : !facts.isZombie;
   }
 
-  /** But for those who have left session and parents. */
+  /** Excludes processes that have left the session and lost their parent. */
   membersIn(processes: readonly ProcessFacts[]): readonly ProcessFacts[] {
     return this.leader === null || this.#isNumberTaken ? [] : membersOf(this.leader, processes);
   }
@@ -30,18 +30,18 @@ export class RunProcesses {
     return [...new Set([...this.membersIn(processes), ...started])];
   }
 
-  /** Whether somebody is left in the group of the leader. Daemons have groups of their own. */
+  /** Whether any process is left in the leader's group. Daemons have their own groups. */
   get hasGroup(): boolean {
     return this.leader !== null && !this.#isNumberTaken && isThere(-this.leader);
   }
 
-  /** To the group, and to those `others` who have left it. */
+  /** Signals the group, and those of `others` that have left it. */
   signal(name: NodeJS.Signals, others: readonly ProcessFacts[] = []): void {
     if (this.leader !== null && !this.#isNumberTaken) signal(-this.leader, name);
     for (const { pid, group } of others) if (group !== this.leader) signal(pid, name);
   }
 
-  /** The system gives the number of a leader anew once nothing of its group and session is left. */
+  /** The kernel may reuse the leader's PID once its group and session are empty. */
   get #isNumberTaken(): boolean {
     return this.hasLeaderEnded && this.leader !== null && isThere(this.leader);
   }

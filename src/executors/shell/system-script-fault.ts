@@ -3,11 +3,11 @@ import { resolve } from 'node:path';
 import { isExecutable } from '../hosts/system-environment.ts';
 
 /**
- * Why a command could not be started although its file is there: the system says "no such file" where it misses the
- * interpreter that a script names in its first line. Undefined where no word of the command is a script with such a fault.
+ * Explains why an existing script could not be started; the kernel reports "no such file" when only its interpreter is
+ * missing. Returns undefined if no word of the command is a script with such a problem.
  */
 export function scriptFault(words: readonly string[], directory: string): string | undefined {
-  // Of a line for a shell each word may be the script.
+  // In a shell command line, any word may be the script.
   const names = words.flatMap((word) => word.split(/[\s;&|<>()'"`]+/)).filter((name) => name !== '');
   for (const name of names.slice(0, NAMES_MAX)) {
     const fault = faultOf(resolve(directory, name));
@@ -17,7 +17,7 @@ export function scriptFault(words: readonly string[], directory: string): string
 }
 
 const NAMES_MAX = 20;
-/** The kernel reads no more of a first line either. */
+/** The kernel's own limit for a shebang line. */
 const LINE_BYTES_MAX = 256;
 
 function faultOf(file: string): string | undefined {
@@ -30,10 +30,10 @@ function faultOf(file: string): string | undefined {
   return isExecutable(file) ? undefined : 'may not be executed: chmod +x allows it';
 }
 
-/** Undefined for what is no file that can be read. */
+/** Returns undefined for anything but a readable regular file. */
 function firstLineOf(file: string): string | undefined {
   try {
-    // Opening a FIFO would wait for its writer.
+    // Opening a FIFO would block until it has a writer.
     if (!statSync(file).isFile()) return undefined;
     const descriptor = openSync(file, 'r');
     try {

@@ -1,30 +1,29 @@
-/** What lives on when its run has ended is a service of the machine, and no job any more. */
+/** A process that outlives its run is treated as a system service rather than as a job. */
 import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { getPriority, setPriority } from 'node:os';
 import type { Readable } from 'node:stream';
 import { executionOf, JOB_OOM_SCORE, listProcesses, type ProcessFacts } from '../hosts/system-processes.ts';
 
-/** Looking at all processes of the machine takes some milliseconds. */
+/** Scans are batched because listing all processes takes several milliseconds. */
 const LOOK_MS = 1_000;
 
 /**
- * Finds services after runs have ended. Those in a session of their own, as daemons are, hold nothing of their run, so only a look at
- * all processes finds them.
+ * Finds services after runs have ended. Daemons leave the run's session, so only a scan of all processes finds them.
  */
 export class Services {
   readonly #isRunning: (execution: string) => boolean;
-  /** As its processes have it in their environment. */
+  /** The node's PID as set in the runs' environment. */
   #nodePid = '';
   #timer: NodeJS.Timeout | null = null;
-  /** Seen by the last look. */
+  /** PIDs handled by the last scan. */
   #known: ReadonlySet<number> = new Set();
 
   constructor(isRunning: (execution: string) => boolean) {
     this.#isRunning = isRunning;
   }
 
-  /** A run has ended. */
+  /** Schedules a scan after a run has ended. */
   lookSoon(nodePid: string): void {
     this.#nodePid = nodePid;
     this.#timer ??= setTimeout(() => this.look(), LOOK_MS).unref();
@@ -46,29 +45,29 @@ export class Services {
   }
 }
 
-/** Gives it the place among others that it would have if the machine had started it. What its job has chosen itself stays. */
+/** Resets a process's OOM score and niceness to the system defaults, unless the job changed them itself. */
 export function makeService({ pid }: ProcessFacts): void {
   try {
     const score = `/proc/${pid}/oom_score_adj`;
     if (Number(readFileSync(score, 'latin1')) === JOB_OOM_SCORE) writeFileSync(score, '0');
-    // On Linux each thread has a niceness of its own.
+    // On Linux, niceness is per thread.
     const jobNice = getPriority();
     for (const thread of jobNice > 0 ? readdirSync(`/proc/${pid}/task`).map(Number) : []) {
       if (getPriority(thread) === jobNice) setPriority(thread, 0);
     }
   } catch {
-    // It has ended, or this node may not do that: then it keeps what it has.
+    // The process has exited, or the node lacks permission.
   }
 }
 
 /**
- * Somebody has to read what a service writes into the output of its run, or its next line would end it. That is a process of its
- * own, which ends with the last one that writes, whatever becomes of this one.
+ * Hands a service's output pipe to a detached `cat`, because the service would get SIGPIPE without a reader. `cat`
+ * exits when the last writer does, independently of this process.
  */
 export function readOn(output: Readable): void {
   output.pause();
   const reader = spawn('cat', [], { cwd: '/', detached: true, stdio: [output, 'ignore', 'ignore'] });
-  // Without the program, or a process to spare, the service is on its own.
+  // If `cat` cannot be started, the service is on its own.
   reader.on('error', () => {});
   reader.unref();
   output.destroy();

@@ -6,30 +6,30 @@ import type { Pipe } from '../hosts/system-pipes.ts';
 import { JOB_OOM_SCORE, nameOfSignal, signal } from '../hosts/system-processes.ts';
 
 export interface HelperOptions {
-  /** Its orders come through this one. */
+  /** Carries commands to the helper. */
   readonly input: Pipe;
-  /** What its children write goes through this one. */
+  /** Carries the output of its children. */
   readonly output: Pipe;
   readonly environment: Readonly<Record<string, string>>;
   readonly idle: () => void;
-  /** It takes no order any more. */
+  /** Called when the helper accepts no more commands. */
   readonly gone: () => void;
 }
 
-/** The child that was ordered last, until a next one may be. */
+/** The child that the helper is currently running. */
 interface Current {
   readonly listener: LaunchListener;
   readonly readEnd: number;
   pid: number;
   socket: Socket | null;
   hasExited: boolean;
-  /** The shell said something: its child was ended by a signal. */
+  /** The shell printed a message, which means that a signal killed the child. */
   wasSignalled: boolean;
 }
 
 /**
- * A long-lived shell that starts children, one at a time. The end of its output pipe is the end of a child's output, so one
- * whose pipe is still held open by somebody who escaped is given up.
+ * A long-lived shell that starts children one at a time. EOF on its output pipe marks the end of a child's output, so
+ * the helper is discarded if an escaped process keeps the pipe open.
  */
 export class Helper {
   readonly #options: HelperOptions;
@@ -47,12 +47,12 @@ export class Helper {
       detached: true,
       stdio: [input.readEnd, 'ignore', 'ignore', 'pipe', output.readEnd],
     });
-    // From now on it ends when this process does, and a child's output when the child closes it.
+    // Close our copies, so that the helper exits with this process and the output ends when the child closes it.
     closeSync(input.readEnd);
     closeSync(output.writeEnd);
     this.#process.on('error', () => this.#onGone());
     this.#process.on('exit', () => this.#onGone());
-    // Without a descriptor to spare there are no pipes at all, whatever the types say, and `error` follows.
+    // When descriptors run out, `stdio` is undefined despite its type, and `error` follows.
     const pipes: ChildProcess['stdio'] | undefined = this.#process.stdio;
     const reports = pipes?.[3] as Socket | null | undefined;
     reports?.setEncoding('utf8');
@@ -60,7 +60,7 @@ export class Helper {
     reports?.on('data', (text: string) => this.#onReports(text));
   }
 
-  /** False if it cannot; nothing has started then. */
+  /** Returns false if the command could not be sent, in which case nothing has started. */
   run(line: string, listener: LaunchListener): boolean {
     if (this.#process.pid === undefined) return false;
     const { input, output } = this.#options;
@@ -69,7 +69,7 @@ export class Helper {
       readEnd = openSync(`/proc/self/fd/${output.readEnd}`, constants.O_RDONLY | constants.O_NONBLOCK);
       writeSync(input.writeEnd, scriptOf(line));
     } catch {
-      // Too many files are open, or the shell has just died.
+      // Too many open files, or the shell has just died.
       if (readEnd !== null) closeSync(readEnd);
       this.close();
       return false;
@@ -78,7 +78,7 @@ export class Helper {
     return true;
   }
 
-  /** It ends after its child. */
+  /** The helper exits once its current child does. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -101,11 +101,11 @@ export class Helper {
 
   #onStarted(current: Current, pid: number): void {
     current.pid = pid;
-    // Only now has the pipe a writer: before, reading it would find its end.
+    // The pipe has a writer only now; reading earlier would hit EOF.
     const socket = new Socket({ fd: current.readEnd, readable: true, writable: false });
     current.socket = socket;
     socket.on('close', () => {
-      // Cut off rather than ended: somebody still holds the pipe, and could write into the next child's output.
+      // Closed without EOF: some process still holds the pipe and could write into the next child's output.
       if (!socket.readableEnded) this.close();
       this.#becomeIdle(current);
     });
@@ -118,7 +118,7 @@ export class Helper {
       this.#failCurrent(current, 'shell: the shell could not start a process');
       return this.#options.idle();
     }
-    // Of INT and PIPE the shell says nothing: those show as 130 and 141, as they do in a terminal.
+    // The shell prints nothing for INT and PIPE, so they appear as 130 and 141, as in a terminal.
     const signalName = current.wasSignalled ? nameOfSignal(status - 128) : null;
     current.listener.exited(signalName === null ? status : null, signalName);
     this.#becomeIdle(current);
@@ -141,7 +141,7 @@ export class Helper {
     const current = this.#current;
     if (current === null || current.hasExited) return;
     if (current.socket === null) return this.#failCurrent(current, 'shell: the shell that starts processes has died');
-    // Its child has lost who waits for it, so it cannot be told from one that was killed: it is.
+    // The child's exit status can no longer be collected, so kill it and report that.
     signal(-current.pid, 'SIGKILL');
     current.hasExited = true;
     current.listener.exited(null, 'SIGKILL');
@@ -149,20 +149,22 @@ export class Helper {
 }
 
 /**
- * What a helper begins with. It reads the shell's own language. On descriptor 3 it reports `p <pid>` (a child starts) and `s <status>`
- * (it has ended). What else comes there the shell itself has said: that a signal ended the child, which tells `exit 137` from KILL.
- * Descriptor 4 is the pipe for the output, by its other end. Children inherit the score for the kernel.
+ * A helper's startup script. On descriptor 3 the helper reports `p <pid>` when a child starts and `s <status>` when it
+ * exits. Any other line there is the shell's own message about a fatal signal, which distinguishes `exit 137` from
+ * KILL. Descriptor 4 is the read end of the output pipe. Children inherit the OOM score.
  */
 const HELPER_SCRIPT = `echo ${JOB_OOM_SCORE} >/proc/self/oom_score_adj; exec 2>&3; unset PWD OLDPWD\n`;
 
-/** Runs a line in a subshell, which becomes the child. One line, since the shell runs each as it comes. */
+/**
+ * Wraps a command in a subshell, which becomes the child. Must be one line, since the shell runs each as it arrives.
+ */
 function scriptOf(line: string): string {
-  // In the foreground: a shell starts background children with SIGINT ignored. So it has to find its own pid.
+  // Run in the foreground, because background children ignore SIGINT. The child therefore has to find its own PID.
   const child = `set -- /proc/self/task/*;echo "p \${1##*/}">&3;exec 3>&- 4<&-;${line}`;
   return `(${child}) </dev/null >/proc/self/fd/4 2>&1;echo "s $?">&3\n`;
 }
 
-/** Turns a subshell with the helpers' environment into the command with its own. */
+/** Returns shell code that switches from the helper's environment to the command's, then execs the command. */
 export function lineOf(
   { words, environment, directory }: Pick<ChildCommand, 'words' | 'environment' | 'directory'>,
   helperEnvironment: Readonly<Record<string, string>>,
@@ -178,11 +180,11 @@ export function lineOf(
   return parts.join('');
 }
 
-/** Variables that one shell or another sets itself: told to export them it fails, or passes on something else. */
+/** Variables that some shells set themselves. Exporting them fails or passes a different value. */
 const SHELLS_OWN =
   /^(BASH.*|DIRSTACK|EPOCH.*|E?UID|FUNCNAME|GROUPS|HISTCMD|LINENO|OPTIND|PPID|S?RANDOM|SECONDS|SHELLOPTS)$/;
 
-/** Whether a child gets a variable of this name through a shell as it would without one. */
+/** Whether a variable reaches a child unchanged through a shell. */
 export function canExport(name: string): boolean {
   return /^[A-Za-z_][A-Za-z0-9_]*$/.test(name) && !SHELLS_OWN.test(name);
 }

@@ -4,24 +4,24 @@ import { findProgram } from '../hosts/system-environment.ts';
 import { closePipe, type Pipe, Pipes } from '../hosts/system-pipes.ts';
 import { canExport, Helper, lineOf } from './system-sh-helper.ts';
 
-/** Helpers at most; what exceeds them is started by the launcher behind this one. */
+/** When all helpers are busy, commands go to the fallback launcher. */
 const HELPERS_MAX = 32;
 const SCRIPT_CHARACTERS_MAX = 65_536;
 
 /**
- * Starts children through helpers: small long-lived shells, which fork at a fraction of what `spawn` costs, and keep nobody
- * waiting here.
+ * Starts children through helpers: small, long-lived shells that fork at a fraction of the cost of `spawn`, without
+ * blocking this thread.
  *
- * For simple commands on Linux; all others (user, payload, split output, variables that no shell passes on, a program or directory that
- * is not there) go to `fallback`.
+ * Handles simple commands on Linux. Commands with a user, payload, split output, unexportable variables, or a missing
+ * program or directory go to `fallback`.
  */
 export class ShLauncher implements Launcher {
   readonly #fallback: Launcher;
   readonly #baseEnvironment: Readonly<Record<string, string>>;
-  /** Its whole path: a child's own PATH need not lead there. */
+  /** The full path, because the child's PATH may not include it. */
   readonly #setsid: string;
   readonly #pipes = new Pipes();
-  /** The one that was used last comes last, and is taken first. */
+  /** A stack: the most recently used helper is reused first. */
   #idle: Helper[] = [];
   readonly #all = new Set<Helper>();
 
@@ -31,7 +31,7 @@ export class ShLauncher implements Launcher {
     this.#setsid = setsid;
   }
 
-  /** `fallback` itself where the machine lacks what helpers need. */
+  /** Returns `fallback` itself if this machine cannot run helpers. */
   static create(fallback: Launcher, environment: Readonly<Record<string, string>>): Launcher {
     const setsid = process.platform === 'linux' ? findProgram('setsid', environment['PATH'] ?? '') : undefined;
     return setsid === undefined ? fallback : new ShLauncher(fallback, environment, setsid);
@@ -43,7 +43,7 @@ export class ShLauncher implements Launcher {
     if (line === null || helper?.run(line, listener) !== true) this.#fallback.launch(command, listener);
   }
 
-  /** Ends the helpers, as the end of this process does. */
+  /** Stops the helpers. They also stop when this process exits. */
   close(): void {
     for (const helper of this.#all) helper.close();
   }
@@ -54,7 +54,7 @@ export class ShLauncher implements Launcher {
     try {
       if (input !== null && output !== null) return this.#startHelper(input, output);
     } catch {
-      // E.g. too little memory.
+      // For example, out of memory.
     }
     for (const pipe of [input, output]) if (pipe !== null) closePipe(pipe);
     return null;
@@ -75,7 +75,7 @@ export class ShLauncher implements Launcher {
     return helper;
   }
 
-  /** What a helper is to run, or null if this command is not for one. */
+  /** Returns the command line for a helper, or null if helpers cannot run this command. */
   #lineFor(command: ChildCommand): string | null {
     const { words, environment, directory, user, payload, isSplit } = command;
     if (user !== '' || payload !== null || isSplit || !Object.keys(environment).every(canExport)) return null;

@@ -17,30 +17,30 @@ export interface ShellHostOptions {
   readonly room: GrowingRoom;
   readonly lease: NodeLease;
   readonly send: (message: FromHost) => void;
-  /** Default: as the system counts them. */
+  /** Returns the OOM kill count. Default: read from the kernel. */
   readonly kernelKills?: () => number;
 }
 
-/** Processes are counted so often, or less where counting takes long. */
+/** Interval between process scans. It grows when scans are slow. */
 const CHECK_MS = 100;
 const CHECK_SHARE = 10;
-/** More than so many, told to end together, would each list all the processes of the machine. */
+/** With more runs than this, stopped runs wait for the periodic scan instead of each listing all processes. */
 const FEW_RUNS = 8;
 const MACHINE = { now: () => Date.now(), monotonic: machineMs };
 const OUTPUT_BYTES_PER_SECOND = 50_000_000;
 
-/** Runs shell children in a process where no beat or tick waits for them. */
+/** Runs shell children in a separate process, where they cannot delay the node's heartbeats or scheduling. */
 export class ShellHost {
   readonly #options: ShellHostOptions;
   readonly #throttle = new OutputThrottle(OUTPUT_BYTES_PER_SECOND);
   readonly #runs = new Map<string, ChildRun>();
   readonly #readers = new TailReaders((execution) => this.#runs.get(execution)?.output);
   readonly #services = new Services((execution) => this.#runs.has(execution));
-  /** Runs whose group the node knows. */
+  /** Runs whose process group has been reported to the node. */
   readonly #told = new WeakSet<ChildRun>();
   readonly #sleep = new SleepWatch();
   readonly #kernelKills: () => number;
-  /** As it was a moment ago. */
+  /** The cached OOM kill count. */
   #kills = { count: 0, atMs: Number.NEGATIVE_INFINITY };
   #checkTimer: NodeJS.Timeout | null = null;
   #leaseTimer: NodeJS.Timeout | null = null;
@@ -87,7 +87,7 @@ export class ShellHost {
     if (run.isTriedAgain) this.#leaseTimer ??= setTimeout(() => this.#heedLease(), CHECK_MS);
   }
 
-  /** The node is gone, and nobody hears any more how they end. */
+  /** Called when the node is gone and outcomes can no longer be reported. */
   stopAll(): void {
     for (const run of this.#runs.values()) {
       run.stop({ outcome: 'cancelled', reason: 'run host closed' }, Math.min(run.graceMs, ORPHAN_GRACE_MS));
@@ -98,21 +98,21 @@ export class ShellHost {
     return this.#runs.size;
   }
 
-  /** One list for all that is stopped in one turn. */
+  /** Cached for one event loop turn, so that runs stopped together share a scan. */
   #listProcesses(): readonly ProcessFacts[] {
     if (this.#processes === null) setImmediate(() => (this.#processes = null));
     this.#processes ??= listProcesses();
     return this.#processes;
   }
 
-  /** Reading the count takes longer than all else at a start, so the runs of a moment share one reading. */
+  /** Reading the count is the slowest part of a start, so runs that start together share one reading. */
   #killsBefore(): number {
     const nowMs = performance.now();
     if (nowMs - this.#kills.atMs >= CHECK_MS) this.#kills = { count: this.#kernelKills(), atMs: nowMs };
     return this.#kills.count;
   }
 
-  /** Apart from `#check`, which takes its time where the machine has none: another node waits for no one. */
+  /** Has its own timer because `#check` slows down under load, and a retry on another node will not wait. */
   #heedLease(): void {
     const runs = [...this.#runs.values()].filter(({ isTriedAgain }) => isTriedAgain);
     this.#leaseTimer = runs.length === 0 ? null : setTimeout(() => this.#heedLease(), CHECK_MS);
@@ -124,7 +124,7 @@ export class ShellHost {
     this.#checkTimer = null;
     if (this.#runs.size === 0) return;
     const startedMs = performance.now();
-    // Most are over before anybody could look at them.
+    // Skip new runs: most finish before they could be inspected.
     const old = [...this.#runs].filter(([, run]) => startedMs - run.launchedAtMs >= CHECK_MS);
     const processes = old.length > 0 ? listProcesses() : [];
     for (const [execution, run] of old) {

@@ -8,13 +8,13 @@ import { openBytes, type Pipe, Pipes } from '../hosts/system-pipes.ts';
 import { endBeforeNode } from '../hosts/system-processes.ts';
 import { scriptFault } from './system-script-fault.ts';
 
-/** By Node's own `spawn`: exact and general, but it blocks its thread for about a millisecond. */
+/** Starts any command with Node's `spawn`, which blocks the thread for about a millisecond. */
 export class SpawnLauncher implements Launcher {
   readonly #pipes = new Pipes();
 
   launch(command: ChildCommand, listener: LaunchListener): void {
     this.#launch(command, listener).catch((error: unknown) => {
-      // E.g. arguments that are too long.
+      // For example, the argument list is too long.
       listener.failed(`shell: cannot start ${command.words[0]}: ${messageOf(error)}`);
     });
   }
@@ -33,7 +33,7 @@ export class SpawnLauncher implements Launcher {
     this.#spawn(full, listener, user, prefix);
   }
 
-  /** `prefix` is a program that changes the user; without one `spawn` does. */
+  /** `prefix` is a command that changes the user. Without it, `spawn` does so. */
   #spawn(
     command: ChildCommand,
     listener: LaunchListener,
@@ -46,7 +46,7 @@ export class SpawnLauncher implements Launcher {
     const [output = 'pipe', errors = output] = pipes.map((pipe) => pipe?.writeEnd ?? 'pipe');
     let isStarted = false;
     try {
-      // Only their owner may open them by name.
+      // Only their owner can reopen them by name.
       if (user !== null) for (const end of [input, output, errors]) giveTo(user, end);
       const child = spawn(program, rest, {
         ...(command.directory === '' ? {} : { cwd: command.directory }),
@@ -56,18 +56,18 @@ export class SpawnLauncher implements Launcher {
         stdio: [input, output, errors],
       });
       child.on('error', (error: NodeJS.ErrnoException) => {
-        // Without a pid it never ran; a later error is one of signalling, which has its own answer.
+        // Without a PID the child never ran. Later errors come from signalling and are handled there.
         if (child.pid === undefined) listener.failed(describe(error, command));
       });
       if (child.pid === undefined) return;
       endBeforeNode(child.pid);
       child.on('exit', (exitCode, signal) => listener.exited(exitCode, signal));
-      // A child that does not read its input is no failure.
+      // A child need not read its input.
       child.stdin?.on('error', () => {}).end(command.payload);
       isStarted = true;
       const own = [child.stdout, child.stderr];
       const made = pipes.map((pipe, place) => (pipe === null ? own[place] : readerOf(pipe)));
-      // Where no pipe could be made, Node has made one for each stream.
+      // If no pipe could be created, Node has created one per stream.
       const other = command.isSplit || pipes[0] !== null ? [] : [child.stderr];
       listener.started(
         child.pid,

@@ -5,14 +5,14 @@ import type { ChildCommand, Launcher, LaunchListener } from '../hosts/launcher.t
 import { findProgram } from '../hosts/system-environment.ts';
 import { Starter } from './system-starter.ts';
 
-/** Built from `starter.c` where there is a compiler; for this kind of machine only. */
+/** Built from `starter.c` for this platform, if a compiler is available. */
 const PROGRAM = fileURLToPath(new URL(`./starter-${process.platform}-${process.arch}`, import.meta.url));
-/** As `ORDER_BYTES_MAX` of `starter.c`. */
+/** Must match `ORDER_BYTES_MAX` in `starter.c`. */
 const ORDER_BYTES_MAX = 131_072;
 
 /**
- * Starts children through a small program, at the least processor time. Commands with a user, a payload or split output, programs
- * that are not there, and all that this program cannot start go to `next`, which also knows the words for what is wrong.
+ * Starts children through a small C program, which uses the least CPU. Commands with a user, a payload or split output,
+ * and any that the starter fails to start, go to `next`, which also produces the error messages.
  */
 export class StarterLauncher implements Launcher {
   readonly #next: Launcher;
@@ -27,7 +27,7 @@ export class StarterLauncher implements Launcher {
     this.#environment = environment;
   }
 
-  /** `next` itself where the program was not built. */
+  /** Returns `next` itself if the starter was not built. */
   static create(next: Launcher, environment: Readonly<Record<string, string>>, program = PROGRAM): Launcher {
     return existsSync(program) ? new StarterLauncher(next, program, environment) : next;
   }
@@ -50,14 +50,14 @@ export class StarterLauncher implements Launcher {
       refused: ({ command, listener }) => this.#next.launch(command, listener),
       gone: (hasBegun) => {
         this.#starter = null;
-        // E.g. its file system allows no programs. The next run host tries again.
+        // For example, a noexec file system. The next run host tries again.
         if (!hasBegun) this.#canRun = false;
       },
     });
   }
 }
 
-/** Null: not for the starter. */
+/** Returns null if the starter cannot run this command. */
 function orderOf({ words, environment, directory, user, payload, isSplit }: ChildCommand) {
   if (user !== '' || payload !== null || isSplit) return null;
   const [name] = words;

@@ -8,7 +8,7 @@ import { endBeforeNode, executionOf, listProcesses, nameOfSignal, signal } from 
 export interface StarterRun {
   readonly command: ChildCommand;
   readonly listener: LaunchListener;
-  /** Directory, program, words and variables, each with a zero at its end. */
+  /** Directory, program, arguments and environment variables, each NUL-terminated. */
   readonly text: string;
   readonly variables: number;
 }
@@ -16,27 +16,27 @@ export interface StarterRun {
 export interface StarterOptions {
   readonly program: string;
   readonly environment: Readonly<Record<string, string>>;
-  /** It has not started this one. */
+  /** Called for a run that the starter did not start. */
   readonly refused: (run: StarterRun) => void;
-  /** It takes no run any more. `hasBegun`: it worked until now. */
+  /** Called when the starter is gone. `hasBegun` is true if it had been working. */
   readonly gone: (hasBegun: boolean) => void;
 }
 
 interface Given extends StarterRun {
-  /** Of its leader, once it is known. */
+  /** The leader's PID, or 0 until it is known. */
   pid: number;
   hasStarted: boolean;
-  /** As `wait` gives it. */
+  /** The raw status from `wait`. */
   status: number | null;
 }
 
-/** As in `starter.c`. */
+/** Must match `starter.c`. */
 const TYPES = ['ready', 'ended', 'started', 'exited', 'refused'] as const;
 const REPORT_BYTES = 20;
 const ORDER_BYTES = 16;
 const AGAIN_MS = 100;
 
-/** The program of `starter.c` while it runs: gives it orders, and tells the listeners what it reports. */
+/** A running `starter.c` process. Sends it commands and passes its reports to the listeners. */
 export class Starter {
   readonly #options: StarterOptions;
   readonly #process: ChildProcess;
@@ -67,7 +67,7 @@ export class Starter {
     this.#order(this.#lastRun, run.text, run.command.words.length, run.variables);
   }
 
-  /** Ends it and its children. */
+  /** Stops the starter and its children. */
   close(): void {
     this.#process.stdin?.end();
   }
@@ -81,7 +81,7 @@ export class Starter {
     if (this.#orders.length === 1) queueMicrotask(() => this.#flush());
   }
 
-  /** Before it has said anything it may be a program that does not run here. */
+  /** Buffers commands until the starter reports ready, because it may not work on this machine. */
   #flush(): void {
     if (!this.#hasBegun || this.#orders.length === 0) return;
     this.#process.stdin?.write(Buffer.concat(this.#orders));
@@ -130,7 +130,7 @@ export class Starter {
     try {
       closeSync(openSync(this.#pathOf(file), 'r'));
     } catch {
-      // This system hides what others have open, so no output could be read.
+      // This system hides other processes' descriptors, so no output could be read.
       this.#process.kill('SIGKILL');
       return;
     }
@@ -144,7 +144,7 @@ export class Starter {
     try {
       output = openOutput(this.#pathOf(pipe));
     } catch {
-      // Too many files are open. The starter keeps the pipe, and the child waits once it is full.
+      // Too many open files. The starter keeps the pipe open, and the child blocks once it is full.
       setTimeout(() => this.#onStarted(number, run, pipe), AGAIN_MS);
       return;
     }
@@ -161,7 +161,7 @@ export class Starter {
     else listener.exited(null, nameOfSignal(signalNumber));
   }
 
-  /** Its children have lost who waits for them, so they cannot be told from those that were killed: they are. */
+  /** The children's exit statuses can no longer be collected, so kill them and report that. */
   #onGone(): void {
     if (this.#isGone) return;
     this.#isGone = true;
@@ -184,7 +184,7 @@ export class Starter {
   }
 }
 
-/** Also those of which nothing is known yet, and those that have left their group. */
+/** Includes children whose PID is not known yet and those that have left their group. */
 function killAll(runs: readonly Given[]): void {
   for (const { pid } of runs) if (pid !== 0) signal(-pid, 'SIGKILL');
   const nodePid = runs[0]?.command.environment['CARILLON_NODE_PID'] ?? '';

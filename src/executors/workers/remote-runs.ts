@@ -11,35 +11,35 @@ import { Tail } from '../tail.ts';
 import type { WorkerRun, WorkerTask } from './worker-call.ts';
 
 interface RemoteRun {
-  /** Null: it was begun while another server looked after its worker. */
+  /** Null if the attempt started while the worker was attached to another server. */
   readonly task: WorkerTask | null;
   readonly isTriedAgain: boolean;
   readonly tail: Tail;
   readonly mask: Mask;
   readonly ended: (ending: Ending) => void;
-  /** Why it is to end before its time; the first reason counts. */
+  /** Why the attempt is being stopped. The first reason wins. */
   stop: Stop | null;
   readonly timers: Timer[];
 }
 
-/** What a run needs that goes on. */
+/** The data needed to resume tracking an attempt. */
 export interface Resuming extends Pick<Task, 'execution' | 'graceMs' | 'outputBytesMax' | 'masked'> {
   readonly startedAtMs: number;
-  /** Null: it has no time limit. */
+  /** Null for no timeout. */
   readonly timeoutMs: number | null;
 }
 
 const GONE: Pick<Ending, 'outcome' | 'reason'> = { outcome: 'lost', reason: 'its worker is gone' };
 const FORGOTTEN: typeof GONE = { outcome: 'lost', reason: 'its worker has it no longer' };
 
-/** The attempts of one worker: what it is to begin, what it has begun, and how that ends. */
+/** Tracks the attempts of one remote worker, from assignment until they end. */
 export class RemoteRuns implements Executor {
   readonly #clock: Clock;
-  /** There is something to tell the worker. */
+  /** Called when there is something to send to the worker. */
   readonly #onNews: () => void;
   readonly #runs = new Map<string, RemoteRun>();
   readonly #readers = new TailReaders((execution) => this.#runs.get(execution)?.tail);
-  /** No leader gives the worker up before; monotonic. */
+  /** Monotonic time before which no leader expires the worker's session. */
   keptUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock, onNews: () => void) {
@@ -47,7 +47,7 @@ export class RemoteRuns implements Executor {
     this.#onNews = onNews;
   }
 
-  /** What the worker is to have begun. */
+  /** The tasks that the worker should be running. */
   get tasks(): readonly WorkerTask[] {
     return [...this.#runs.values()].flatMap(({ task, stop }) => (task === null || stop !== null ? [] : [task]));
   }
@@ -56,7 +56,7 @@ export class RemoteRuns implements Executor {
     return [...this.#runs].flatMap(([execution, { stop }]) => (stop === null ? [] : [execution]));
   }
 
-  /** Something runs that is begun anew elsewhere if nothing is heard of the worker. */
+  /** True if a running attempt would be retried elsewhere should the worker become unreachable. */
   get isTriedAgain(): boolean {
     return [...this.#runs.values()].some(({ isTriedAgain }) => isTriedAgain);
   }
@@ -78,7 +78,10 @@ export class RemoteRuns implements Executor {
     this.#onNews();
   }
 
-  /** It has begun already. Perhaps it is tried again: only its worker knows, and ends it if answers stay away for as long as usual. */
+  /**
+   * Tracks an attempt that is already running. Only the worker knows whether it would be retried elsewhere, and it
+   * stops such an attempt when responses cease, so assume that it would.
+   */
   follow(resuming: Resuming): Promise<Ending> {
     return new Promise((resolve) => this.#add(resuming, { task: null, isTriedAgain: true }, resolve));
   }
@@ -101,7 +104,7 @@ export class RemoteRuns implements Executor {
     this.loseAll();
   }
 
-  /** What the worker says of one that it has. */
+  /** Applies the worker's report about one attempt. */
   hear({ execution, output, progress, end }: WorkerRun): void {
     const run = this.#runs.get(execution);
     if (run === undefined) return;
@@ -118,14 +121,17 @@ export class RemoteRuns implements Executor {
     this.#end(execution, { outcome: 'succeeded', ...kept });
   }
 
-  /** Ends the attempts from other servers that the worker has no longer: one of those has confirmed their end, and they hold slots here. */
+  /**
+   * Ends resumed attempts that the worker no longer lists. Another server has confirmed them, but they occupy slots
+   * here.
+   */
   loseForgotten(named: readonly WorkerRun[]): void {
     for (const [execution, { task }] of this.#runs) {
       if (task === null && !named.some((run) => run.execution === execution)) this.#end(execution, FORGOTTEN);
     }
   }
 
-  /** Nobody will say any more how they end. */
+  /** Ends all attempts as lost because the worker is gone. */
   loseAll(): void {
     for (const execution of [...this.#runs.keys()]) this.#end(execution, GONE);
   }
@@ -143,7 +149,7 @@ export class RemoteRuns implements Executor {
     run.timers.push(this.#clock.after(leftMs, () => this.#stop(execution, timeLimitStop(timeoutMs), graceMs)));
   }
 
-  /** The worker is told. What goes on after the grace counts as ended. */
+  /** Asks the worker to stop the attempt. After the grace period it counts as ended regardless. */
   #stop(execution: string, stop: Stop, graceMs: number): void {
     const run = this.#runs.get(execution);
     if (run === undefined) return;

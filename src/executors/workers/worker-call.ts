@@ -1,41 +1,41 @@
 /**
- * What a program that works for jobs says to a server, and what it hears. The program says all that it has in each call, so that any
- * server can go on with it. An answer may be lost, or come twice: an attempt in it that the program has begun already is no new one.
+ * The protocol between a worker and a server. Each request carries the worker's full state, so any server can take
+ * over. Responses may be lost or duplicated, so the worker ignores attempts that it has already started.
  */
 import type { SaidRetry } from '../../jobs/execution.ts';
 import type { WorkProgress } from '../../jobs/work-progress.ts';
 import type { ParentRun } from '../executor.ts';
 
 export interface WorkerCall {
-  /** Random, and new with each start of the program. */
+  /** A random ID, regenerated each time the worker starts. */
   readonly worker: string;
   readonly name: string;
-  /** By name: it does the work of these. */
+  /** Names of the jobs that the worker handles. */
   readonly jobs: readonly string[];
   readonly slots: number;
   readonly tags: Readonly<Record<string, string>>;
-  /** As the last answer gave it; null: there was none. */
+  /** Copied from the last response; null before the first. */
   readonly place: string | null;
-  /** Attempts that it has, also those that have ended and whose end no answer has confirmed. */
+  /** The worker's attempts, including finished ones that no response has confirmed yet. */
   readonly runs: readonly WorkerRun[];
   readonly waitMs: number;
-  /** It wants no more, and ends once it has done what it has. */
+  /** The worker accepts no new work and exits once its attempts finish. */
   readonly isLeaving: boolean;
 }
 
 export interface WorkerRun {
   readonly execution: string;
-  /** What it printed since the last call. */
+  /** Output since the last request. */
   readonly output: string;
   readonly progress: WorkProgress | null;
-  /** Null: it goes on. */
+  /** Null while running. */
   readonly end: WorkerEnd | null;
 }
 
 export interface WorkerEnd {
-  /** Of a success: JSON text; null: nothing. */
+  /** The result of a successful attempt as JSON text, if any. */
   readonly result: string | null;
-  /** Null: it succeeded. */
+  /** Null on success. */
   readonly error: string | null;
   readonly retryInMs?: SaidRetry;
 }
@@ -43,13 +43,13 @@ export interface WorkerEnd {
 export interface WorkerAnswer {
   readonly place: string;
   readonly start: readonly WorkerTask[];
-  /** These are to end. */
+  /** Executions to stop. */
   readonly stop: readonly string[];
-  /** Whose end is known to the cluster: the program can forget them. */
+  /** Executions whose outcome the cluster has recorded. The worker can forget them. */
   readonly done: readonly string[];
   /**
-   * So long after the call was sent its answer holds. Later the program begins nothing of it, and ends what `isTriedAgain`: another one
-   * may have it by then.
+   * The response is valid for this long after the request was sent. After that, the worker starts none of its tasks and
+   * stops those with `isTriedAgain`, since another worker may have them by then.
    */
   readonly validMs: number;
 }
@@ -61,17 +61,17 @@ export interface WorkerTask {
   readonly attempt: number;
   readonly fence: number;
   readonly scheduledAtMs: number | null;
-  /** JSON text, or '' for nothing. */
+  /** JSON text, or empty. */
   readonly input: string;
   readonly parents: readonly ParentRun[];
   readonly timeoutMs: number | null;
   readonly isTriedAgain: boolean;
 }
 
-/** Of one answer: NATS carries 1 MiB, between servers too. */
+/** Limit per response. NATS messages, including those between servers, are limited to 1 MiB. */
 const WORK_BYTES_MAX = 400_000;
 
-/** As many as an answer has room for. The worker names them in its next call, which brings others. */
+/** Returns the tasks that fit in one response. The rest follow in later responses. */
 export function firstTasks(tasks: readonly WorkerTask[]): readonly WorkerTask[] {
   let bytes = 0;
   const past = tasks.findIndex((task, place) => {
@@ -81,17 +81,17 @@ export function firstTasks(tasks: readonly WorkerTask[]): readonly WorkerTask[] 
   return past === -1 ? tasks : tasks.slice(0, past);
 }
 
-/** Between servers: a call has come to another one than the program is at. */
+/** Messages between servers, used when a request reaches a server other than the one that the worker is attached to. */
 export type BetweenDesks =
   | {
       readonly type: 'worker-call';
       readonly server: string;
       readonly question: number;
-      /** The newest one that the asking server knows. */
+      /** The latest boot known to the requesting server. */
       readonly boot: number;
       readonly call: WorkerCall;
     }
-  /** The worker is here, and the answer comes within `heldMs`. */
+  /** The worker is attached here, and the response follows within `heldMs`. */
   | { readonly type: 'worker-heard'; readonly question: number; readonly heldMs: number }
-  /** Null: the worker is not here. */
+  /** `answer` is null if the worker is not attached here. */
   | { readonly type: 'worker-answer'; readonly question: number; readonly answer: WorkerAnswer | null };
