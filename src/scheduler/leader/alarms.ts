@@ -1,4 +1,4 @@
-/** Keys with a time each, the earliest first: when a job is due, when a wait begins and when it is over. */
+/** A priority queue of keys by deadline, used for due jobs and for the start and end of waits. */
 import { Heap } from '../../base/heap.ts';
 
 interface Alarm {
@@ -6,17 +6,20 @@ interface Alarm {
   readonly atMs: number;
 }
 
-/** Most waits end within milliseconds, their alarms would stay for minutes: beyond twice what counts and so many they go. */
+/**
+ * Most waits end within milliseconds but leave heap entries for minutes. The heap is rebuilt once it exceeds twice the
+ * live keys plus this.
+ */
 const STALE_MAX = 1_000;
 
 export class Alarms {
   #heap = soonestFirst();
-  /** The valid time of each key; alarms in the heap that differ are leftovers. */
+  /** The current time of each key; heap entries that differ are stale. */
   readonly #times = new Map<string, number>();
-  /** What is later is not kept here. */
+  /** Later times are not stored. */
   horizonMs = Number.POSITIVE_INFINITY;
 
-  /** The key's time is this now; null: it has none. */
+  /** Sets a key's time; null removes the key. */
   set(key: string, atMs: number | null): void {
     if (atMs === null || atMs > this.horizonMs) this.#times.delete(key);
     else if (this.#times.get(key) !== atMs) {
@@ -26,7 +29,7 @@ export class Alarms {
     if (this.#heap.size > 2 * this.#times.size + STALE_MAX) this.#tidy();
   }
 
-  /** The time of all that are here has come. */
+  /** Makes every key due immediately. */
   ring(): void {
     for (const key of this.#times.keys()) this.#times.set(key, 0);
     this.#tidy();
@@ -55,7 +58,7 @@ export class Alarms {
     }
   }
 
-  /** Takes out those whose time has come, at most so many. */
+  /** Removes and returns up to `max` due keys. */
   take(nowMs: number, max = Number.POSITIVE_INFINITY): string[] {
     const due: string[] = [];
     while (due.length < max && this.nextMs <= nowMs) {

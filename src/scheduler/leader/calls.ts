@@ -1,6 +1,6 @@
 /**
- * What clients want, on the leader: each call is completed from the state, proposed once, and answered as soon as raft has
- * taken or refused it. What came of it is told by the apply, on the server where the call came in.
+ * Handles client requests on the leader: builds each command from the state, proposes it once, and replies as soon as
+ * Raft accepts or rejects it. The server that received the request learns the result by applying the entry.
  */
 import type { AskOutcome, Reply } from '../../actors/actor.ts';
 import type { Random } from '../../base/random.ts';
@@ -23,9 +23,9 @@ export interface CallsOptions {
   readonly reservations: Reservations;
   readonly clock: Clock;
   readonly random: Random;
-  /** Null: what time it is, or what the cluster's settings are, is not known yet. */
+  /** Returns null until the cluster time and settings are known. */
   readonly moment: () => Pick<Completing, 'nowMs' | 'isSettled'> | null;
-  /** `isQuiet`: nobody waits for the commit itself. */
+  /** `isQuiet`: no client is waiting for the commit itself. */
   readonly propose: (
     command: ClientCommand,
     isQuiet: boolean,
@@ -35,7 +35,7 @@ export interface CallsOptions {
   readonly onError: (error: unknown, intent: Intent) => void;
 }
 
-/** A call that was proposed so recently is not proposed again. */
+/** A request proposed within this time is not proposed again. */
 const IN_FLIGHT_MS = 2_500;
 
 export class Calls {
@@ -83,20 +83,20 @@ export class Calls {
     reply(this.#refusal(outcome));
   }
 
-  /** It was applied: the next change of the same job may come. */
+  /** Called when a request has been applied, so that the job's next change can proceed. */
   ended(scope: string): void {
     this.#turns.end(scope);
   }
 
-  /** This server leads from now on, or no longer. */
+  /** Resets on a leadership change. */
   restart(): void {
-    // Those that raft has not answered yet may still be committed: nobody says anything of them.
+    // Only queued requests get a reply; those already proposed may still commit.
     for (const { reply } of this.#turns.clear()) reply({ type: 'later' });
   }
 
   #refusal(outcome: AskOutcome<RaftAnswer>): CompleteAnswer {
     if (outcome.type === 'failed') {
-      // Raft did not say in time: it may have taken it.
+      // After a timeout, Raft may still have appended the entry.
       return outcome.code === 'mailbox-full' ? { type: 'refused', code: 'overloaded' } : { type: 'proposed' };
     }
     const code = outcome.answer.type === 'refused' ? outcome.answer.code : 'overloaded';
@@ -116,36 +116,35 @@ export interface WaitingCall {
   readonly reply: Reply<CompleteAnswer>;
 }
 
-/** For one job; those beyond are told to come later. */
+/** Maximum queued requests per job; further ones are told to retry. */
 const WAITING_MAX = 1_000;
 
 /**
- * Changes of one job go through the log one after another, each completed from the state that the one before has left.
- * Completed side by side, all but the first would be stale when they are applied: each would come again, and n changes
- * at a time would cost n²/2 entries.
+ * Serialises changes to each job, so that each command is built from the state left by the previous one. Built
+ * concurrently, all but the first would be stale and retried, and n changes would cost O(n²) entries.
  */
 class JobTurns {
   readonly #complete: (call: WaitingCall) => void;
-  /** Scope of the call that is under way, by name of the job. */
+  /** Scope of the in-flight request, by job name. */
   readonly #turns = new Map<string, string>();
-  /** By name of the job, then call id; in the order in which they came. */
+  /** Queued requests by job name and call id, in arrival order. */
   readonly #waiting = new Map<string, Map<string, WaitingCall>>();
-  /** Which job a call changes, by the call's scope. */
+  /** Job name by request scope. */
   readonly #jobs = new Map<string, string>();
 
-  /** `complete` is called for each that has waited, when its turn has come. */
+  /** `complete` is called for each queued request when its turn comes. */
   constructor(complete: (call: WaitingCall) => void) {
     this.#complete = complete;
   }
 
-  /** True: another change of the job is under way. A copy of that one does not wait for it. */
+  /** Returns true, and queues or answers the request, if another change to its job is in flight. */
   mustWait({ call, reply }: WaitingCall): boolean {
     const job = changedJob(call.intent);
     const turn = job === null ? undefined : this.#turns.get(job);
     if (job === null || turn === undefined || turn === call.request.scope) return false;
     const waiting = this.#waiting.get(job) ?? new Map<string, WaitingCall>();
     this.#waiting.set(job, waiting);
-    // A copy of one that waits must not be done a second time, nor be told that nothing will be done.
+    // A copy of a queued request must neither run twice nor be reported as rejected.
     const { callId } = call.request;
     if (waiting.has(callId)) reply({ type: 'proposed' });
     else if (waiting.size < WAITING_MAX) waiting.set(callId, { call, reply });
@@ -153,7 +152,7 @@ class JobTurns {
     return true;
   }
 
-  /** The call is about to be proposed. */
+  /** Marks a request as in flight. */
   begin({ intent, request: { scope } }: WriteCall): void {
     const job = changedJob(intent);
     if (job === null) return;
@@ -161,7 +160,7 @@ class JobTurns {
     this.#jobs.set(scope, job);
   }
 
-  /** The call was applied, or refused by raft. */
+  /** Starts the next queued request after this one was applied or rejected by Raft. */
   end(scope: string): void {
     const job = this.#jobs.get(scope);
     if (job === undefined) return;
@@ -170,7 +169,7 @@ class JobTurns {
     this.#turns.delete(job);
     const waiting = this.#waiting.get(job) ?? new Map<string, WaitingCall>();
     for (const [callId, next] of waiting) {
-      // Whoever is answered without an entry takes no turn; the first that takes one has the rest wait for it.
+      // Requests answered without an entry do not take the turn; stop at the first that does.
       if (this.#turns.has(job)) return;
       waiting.delete(callId);
       this.#complete(next);
@@ -178,7 +177,7 @@ class JobTurns {
     if (waiting.size === 0) this.#waiting.delete(job);
   }
 
-  /** Gives those who wait. */
+  /** Clears everything and returns the queued requests. */
   clear(): readonly WaitingCall[] {
     const waiting = [...this.#waiting.values()].flatMap((calls) => [...calls.values()]);
     this.#turns.clear();
@@ -188,7 +187,10 @@ class JobTurns {
   }
 }
 
-/** A run by hand changes nothing of its job, so any number of them may be under way. A backfill changes the record of a past time. */
+/**
+ * Returns the job that an intent changes. Manual runs change nothing and may be concurrent, but a backfill changes the
+ * fire history.
+ */
 function changedJob(intent: Intent): string | null {
   if (intent.type === 'put-job') return intent.job.name;
   if (intent.type === 'run-job') return intent.scheduledAtMs === undefined ? null : intent.name;

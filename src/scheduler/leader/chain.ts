@@ -1,6 +1,6 @@
 /**
- * From a job's rows to the next links of its cursor chain. Used by the leader only: `apply` gets the outcome stamped
- * into commands, and never computes an instant.
+ * Plans the next links of a job's cursor chain. Only the leader evaluates schedules; `apply` receives the results in
+ * commands.
  */
 import {
   CATCH_UP_WINDOW_MS,
@@ -28,16 +28,16 @@ import type { Origin, Schedules } from './schedules.ts';
 
 type Chained = Pick<StatusRow, 'cursorMs' | 'startedRuns'>;
 
-/** Runs of one job in one command; the rest follows with the next. */
+/** Maximum runs of one job per command. */
 const RUNS_PER_PLAN = 100;
 
-/** The times of a job that have no outcome yet, as this server names them. */
+/** Returns the job's scheduled times that have no outcome yet, according to this server's time zone data. */
 export function undecided(schedules: Schedules, row: JobRow, status: Chained): FireSource {
   const source = { ...schedules.sourceOf(row, status.cursorMs), expiresAtMs: endMsOf(row.job, status) };
   return { ...source, cursorMs: decidedUntilMs(source, row.openedMs) };
 }
 
-/** How long after its nominal time a run starts: the name of the job chooses, and the next time is never reached. */
+/** Returns the next run's jitter. It is derived from the job's name and ends before the following scheduled time. */
 export function delayMs({ name, jitterMs }: Job, source: FireSource): number {
   const dueMs = jitterMs === null ? null : nextDue(source);
   if (jitterMs === null || dueMs === null) return 0;
@@ -45,11 +45,11 @@ export function delayMs({ name, jitterMs }: Job, source: FireSource): number {
   return spreadNumber(name, JITTER, Math.max(1, Math.min(jitterMs, afterMs - dueMs)));
 }
 
-/** Behind the fields of a schedule. */
+/** Hash index for jitter, after those of the schedule's fields. */
 const JITTER = 6;
 
 /**
- * What is due for a job until now, as links without targets yet. `heldSinceMs`: since then the job is held back for want of a slot.
+ * Returns the job's due links, without targets. `heldSinceMs` is when the job entered the backlog for lack of a slot.
  */
 export function dueItems(
   schedules: Schedules,
@@ -65,7 +65,7 @@ export function dueItems(
   const timed = { ...source, restoredUntilMs: state.meta.restored?.untilMs ?? 0 };
   const pauses = pausesOf(job, paused, state.pauses);
   const sinceMs = Math.min(...pauses.map((pause) => pause.sinceMs));
-  // Times that had found no slot before the pause have missed it all the same.
+  // Times that found no slot before the pause still count as missed.
   const before =
     heldSinceMs === null || pauses.length === 0 ? null : planWhileFull(job, timed, sinceMs - 1, heldSinceMs);
   const fromMs = before?.at(-1)?.lastMs ?? source.cursorMs;
@@ -75,14 +75,15 @@ export function dueItems(
 
 function planDue(job: Job, source: FireSource, nowMs: number, heldSinceMs: number | null): readonly PlannedFire[] {
   const plan = heldSinceMs === null ? null : planWhileFull(job, source, nowMs, heldSinceMs);
-  // That it was held back is no downtime, nor is its own delay.
+  // Neither time in the backlog nor jitter counts as downtime.
   const windowMs = CATCH_UP_WINDOW_MS + nowMs - (heldSinceMs ?? nowMs) + delayMs(job, source);
   return plan ?? planFires({ ...source, nowMs, windowMs, max: RUNS_PER_PLAN, catchUp: job });
 }
 
 /**
- * What is due and finds no slot misses its time as if it were in the line: by `start_within`, else when the next instant has come. All
- * of a job that have do so by one link, so however far behind a cluster is, a job costs it no more than a run. Null: none has yet.
+ * Plans a backlogged job as if its runs had been waiting: they are missed after `start_within`, or else at the next
+ * scheduled time. All missed times share one link, so a job costs no more than one run however far the cluster is
+ * behind. Returns null if none is missed yet.
  */
 function planWhileFull(
   { startWithinMs, catchUp }: Job,
@@ -106,8 +107,8 @@ function planWhileFull(
 }
 
 /**
- * The rest of the present generation up to now; undefined when so much is due that it must fire first. A run whose delay is not over
- * begins after it, or never if the job `isDisabling` now.
+ * Returns the rest of the current generation up to now, or undefined if so much is due that it must fire first. A run
+ * still in its jitter is delayed, or skipped if `isDisabling`.
  */
 export function closeChain(
   schedules: Schedules,
@@ -129,7 +130,7 @@ export function closeChain(
   return { uid: row.uid, generation: row.generation, cursorMs, items, nextMs };
 }
 
-/** How a job reads its schedule from now on. */
+/** Opens a generation: fixes the job's schedule settings and its first scheduled time. */
 export function openChain(schedules: Schedules, job: Job, origin: Origin): Opening {
   const reading = schedules.readingOf(job, origin);
   return { ...reading, nextMs: nextDue(schedules.sourceOf({ job, ...reading }, origin.nowMs)) };
@@ -149,8 +150,8 @@ export function reopenChain(
 }
 
 /**
- * `@at` with a time of the last minute is due at once, since people write the present time. Not if the job has an outcome for that
- * time or a later one: files are put again after their jobs have run.
+ * Makes an `@at` time within the last minute due immediately, since people enter the current time. This does not apply
+ * if the job has an outcome for that time or later, because job files are reapplied after their jobs have run.
  */
 export function withRecentTime(
   schedules: Schedules,
@@ -168,7 +169,7 @@ export function withRecentTime(
   return nextMs === null ? opening : { ...opening, fromMs, nextMs };
 }
 
-/** Chains planned fires: each names the cursor before it and the first instant after it. */
+/** Turns planned fires into links, each with the previous cursor and the next scheduled time. */
 function link(row: JobRow, source: FireSource, cursorMs: number, planned: readonly PlannedFire[]): readonly FireItem[] {
   const { uid, generation, job } = row;
   return planned.map(({ firstMs, lastMs, count, plan, reason }, at) => ({
@@ -187,13 +188,13 @@ function link(row: JobRow, source: FireSource, cursorMs: number, planned: readon
   }));
 }
 
-/** If a job waits for others at its times, these must have ended on the same day. */
+/** A scheduled job's parents must have ended on the same day. */
 function dayStart({ after }: Job, { context }: FireSource, nominalMs: number): Pick<FireItem, 'dayStartMs'> {
   const dayStartMs = after === null ? null : dayStartOf(context, nominalMs);
   return dayStartMs === null ? {} : { dayStartMs };
 }
 
-/** Where a job promises a time of day: `apply` reads no clocks. */
+/** Resolves a time-of-day `must_succeed_by`, since `apply` cannot evaluate time zones. */
 function succeedBy(job: Job, { context }: FireSource, nominalMs: number): Pick<FireItem, 'succeedByMs'> {
   if (typeof job.mustSucceedBy !== 'string') return {};
   const parsed = parseSchedule(lineOf(job.mustSucceedBy));

@@ -1,11 +1,10 @@
 /**
- * What time it is for the cluster. Logged time never goes back, so a leader whose clock jumped ahead, even once, would
- * take the whole cluster with it: what was due meanwhile would be missed, and nothing would fall due until the real
- * time is as far. So a leader goes by its own clock only while that agrees with those of most servers; else by theirs;
- * and where it has not heard of enough of them, time stands still.
+ * Cluster time. Logged time never goes back, so one forward jump of the leader's clock would miss everything due in
+ * between and then stall the cluster until real time caught up. The leader therefore uses its own clock only while it
+ * agrees with the majority's, and otherwise uses theirs. Without a quorum of clock samples, time stands still.
  *
- * Servers tell their wall clock with each heartbeat. It is kept as the distance from the leader's monotonic clock,
- * which no correction moves, so that a jump of any clock shows at once.
+ * Heartbeats carry each server's wall clock. It is stored as an offset from the leader's monotonic clock, so that a
+ * jump of any wall clock shows immediately.
  */
 import { rateLimited } from '../../base/rate-limited.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
@@ -14,7 +13,7 @@ import type { Clock } from '../../base/time.ts';
 export interface ClusterTimeOptions {
   /** This server. */
   readonly node: string;
-  /** At the start. */
+  /** The initial voters. */
   readonly voters: readonly string[];
   readonly clock: Clock;
   readonly log: Log;
@@ -22,19 +21,19 @@ export interface ClusterTimeOptions {
 }
 
 interface Heard {
-  /** Wall clock less this server's monotonic one; too low by as long as the message was under way. */
+  /** The peer's wall clock minus this server's monotonic clock; too low by the message's latency. */
   readonly offsetMs: number;
   readonly atMs: number;
 }
 
-/** Clocks that are less far apart agree. Far more than a time service leaves, and than messages take. */
+/** Tolerated clock skew: far more than NTP error plus network latency. */
 export const AGREE_MS = 10_000;
-/** What was heard before, ten heartbeats ago, counts no more. */
+/** A sample expires after ten heartbeats. */
 export const HEARD_MS = 10_000;
-/** A new leader hears the others within milliseconds. */
+/** Warn after this long without a quorum of samples; a new leader normally has one within milliseconds. */
 const SILENCE_TOLD_MS = 3_000;
 const LINES_PER_MINUTE = 2;
-/** A leader that stood still has read by then what was sent to it meanwhile. */
+/** Time for a stalled leader to work through its queued heartbeats. */
 const BACKLOG_MS = 1_000;
 
 export class ClusterTime {
@@ -43,7 +42,7 @@ export class ClusterTime {
   readonly #log: Pick<Log, 'warn'>;
   readonly #heard = new Map<string, Heard>();
   #unknownSinceMs: number | null = null;
-  /** Monotonic: no clock is heeded before. */
+  /** Samples are ignored before this monotonic time. */
   #heedsFromMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: ClusterTimeOptions) {
@@ -52,24 +51,24 @@ export class ClusterTime {
     this.#log = rateLimited(options.log, options.clock, LINES_PER_MINUTE);
   }
 
-  /** Others vote from now on. */
+  /** Updates the set of voters. */
   follow(voters: readonly string[]): void {
     this.#others = new Set(voters.filter((voter) => voter !== this.#options.node));
     for (const node of this.#heard.keys()) if (!this.#others.has(node)) this.#heard.delete(node);
   }
 
   /**
-   * This server leads from now on, or no longer. One that stood still hears, when it goes on, clocks as they were before, and a
-   * clock that was wrong then must not count when it leads again.
+   * Resets on a leadership change, so that samples from an earlier term, when a clock may have been wrong, are not
+   * reused.
    */
   restart(): void {
     this.#heard.clear();
     this.#unknownSinceMs = null;
-    // Only a leader reports, so a server that leads no longer would keep the last value.
+    // Only the leader reports, so a former leader would otherwise keep its last value.
     this.#options.metrics.gauge('carillon_clock_ahead_seconds', 0);
   }
 
-  /** This leader goes on after a standstill: it hears clocks as they were before, and one that was wrong then may be right now. */
+  /** Discards samples after this leader has stalled: queued heartbeats carry outdated clocks. */
   stoodStill(): void {
     this.#heard.clear();
     this.#heedsFromMs = this.#options.clock.monotonic() + BACKLOG_MS;
@@ -81,12 +80,12 @@ export class ClusterTime {
     this.#heard.set(node, { offsetMs: wallMs - atMs, atMs });
   }
 
-  /** Whether the clocks of a majority are known, the own one among them. */
+  /** Whether a majority's clocks are known, including this server's. */
   get isKnown(): boolean {
     return this.#areEnough(this.#offsetsMs());
   }
 
-  /** Wall time in ms; minus infinity while it is not known, so that logged time is the latest there is. */
+  /** Returns the wall time in ms, or minus infinity while it is unknown, so that logged time takes precedence. */
   now(): number {
     const ownMs = this.#options.clock.now();
     if (this.#others.size === 0) return ownMs;
@@ -96,12 +95,15 @@ export class ClusterTime {
     return Math.abs(ownMs - agreedMs) <= AGREE_MS ? ownMs : agreedMs;
   }
 
-  /** What a command carries: never before logged time, so a leader that is behind waits instead of turning time back. */
+  /**
+   * Returns the timestamp for a command. It never precedes logged time, so a leader that is behind waits instead of
+   * going back.
+   */
   stampMs(loggedMs: number): number {
     return Math.max(this.now(), loggedMs);
   }
 
-  /** To be called from time to time by the leader: says what an operator must mend. */
+  /** Logs and exports clock problems. The leader calls it periodically. */
   report(): void {
     const { clock, metrics } = this.#options;
     const offsetsMs = this.#offsetsMs();
@@ -125,7 +127,7 @@ export class ClusterTime {
     this.#log.warn('time stands still: this leader has not heard the clocks of enough servers, so nothing falls due');
   }
 
-  /** The lower middle: of two clocks that differ the one that is behind, since no time once logged can be taken back. */
+  /** Returns the lower median, erring on the early side because logged time cannot go back. */
   #agreedMs(ownMs: number, othersMs: readonly number[]): number {
     const monotonicMs = this.#options.clock.monotonic();
     const offsetsMs = [...othersMs, ownMs - monotonicMs].sort((left, right) => left - right);
@@ -136,7 +138,7 @@ export class ClusterTime {
     return 2 * (othersMs.length + 1) > this.#others.size + 1;
   }
 
-  /** Of the other servers that were heard lately. The leader asks for the time dozens of times for each run. */
+  /** Returns the other servers' recent offsets. This is a hot path: it is called dozens of times per run. */
   #offsetsMs(): readonly number[] {
     const sinceMs = this.#options.clock.monotonic() - HEARD_MS;
     const offsetsMs: number[] = [];

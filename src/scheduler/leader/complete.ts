@@ -1,6 +1,6 @@
 /**
- * Intents to commands: the leader adds what only it may say, the time, the next instants, the rest of a closing chain
- * and the targets. What cannot be done becomes a command too: where the log says so, no copy of the call does it later.
+ * Turns intents into commands by adding what only the leader can decide: the time, the next scheduled times, the
+ * closing links and the targets. Refusals become commands too, so that no copy of the request can succeed later.
  */
 import { noSuch, unreachable } from '../../base/errors.ts';
 import { nearestName } from '../../base/nearest-name.ts';
@@ -31,7 +31,7 @@ export type Completed =
   | { readonly type: 'result'; readonly result: Result }
   | Extract<CompleteAnswer, { readonly type: 'later' }>;
 
-/** Of nodes in a message. */
+/** Maximum node names in an error message. */
 const NAMES_MAX = 10;
 
 export interface Completing {
@@ -40,7 +40,7 @@ export interface Completing {
   readonly roster: Roster;
   readonly random: Random;
   readonly nowMs: number;
-  /** Every node that lives has been heard: that none matches is no news of the moment. */
+  /** The leader has had time to hear from every live node, so finding no match is conclusive. */
   readonly isSettled: boolean;
 }
 
@@ -48,14 +48,14 @@ export function complete(completing: Completing, call: WriteCall): Completed {
   const { request, intent } = call;
   const repeated = repeatedAnswer(completing.state, request, completing.nowMs - ANSWER_KEPT_MS);
   if (repeated !== undefined) return { type: 'result', result: repeated };
-  // Refused by whatever entry it is; this one needs nothing that is known later.
+  // Any command would be refused during a restore; this one needs no further data.
   if (isHeld(completing.state) && intent.type !== 'restore')
     return command({ type: 'refuse', nowMs: completing.nowMs, request, name: '', uid: null, message: WHY_HELD });
   switch (intent.type) {
     case 'put-job':
       return completePut(completing, request, intent);
     case 'put-jobs': {
-      // A job that is there twice runs once: both runs would have one id.
+      // A job listed twice runs only once, since both runs would get the same id.
       const names = new Set<string>();
       const puts = intent.jobs.map((wanted) => {
         const runOnCreate = wanted.runOnCreate && !names.has(wanted.job.name);
@@ -124,18 +124,18 @@ function putOfList(completing: Completing, { job: short, runOnCreate, expectedIn
   const { state, schedules, nowMs } = completing;
   const job = fullJob(short);
   const { row, opening: next } = openingOf(completing, job);
-  // Without a closing it can only stay as it is: where so much is due that it must fire first, `apply` says "later".
+  // Without a closing the job cannot change: if too much is overdue to close its chain, `apply` answers `later`.
   const closing =
     row === undefined || isUnchanged(state, row, job, next)
       ? null
       : (closeChain(schedules, state, row, nowMs, job.disabled) ?? null);
   const opening = withRecentTime(schedules, state, job, { opening: next, closing, nowMs });
-  // Runs of a whole list get their places one after another, as slots are free.
+  // First runs of a list get no targets here; they wait for free slots.
   const expected = expectedIndex === undefined ? {} : { expectedIndex };
   return { job: short, closing, opening, firstRun: runOnCreate ? [] : null, ...expected };
 }
 
-/** With the row of the job that has the name now. */
+/** Returns the opening for `job`, and the existing row of that name. */
 function openingOf({ state, schedules, nowMs }: Completing, job: Job) {
   const uid = state.get<NameRow>(keys.name(job.name))?.uid;
   const row = uid === undefined ? undefined : jobRow(state, uid);
@@ -178,14 +178,14 @@ function completeRun(
   const job = { ...row.job, ...change };
   const { name } = job;
   const given = { ...(change === undefined ? {} : { change }), ...(terms === undefined ? {} : { terms }) };
-  // Nobody would send the event again: the run waits for its place, as one that a parent starts. So does one that begins later.
+  // An event would not be resent, so its run always waits for a slot instead of being refused. So does a delayed run.
   const { atMs = 0, delayMs = 0 } = scheduledAtMs === undefined ? termsFor(row.job, terms) : {};
   if (isEvent === true || atMs > nowMs || delayMs > 0) {
     const run = { name, uid: row.uid, requestId, targets: [], ...(isEvent === true ? { isEvent } : {}), ...given };
     return command({ type: 'run-job', nowMs, request, ...run });
   }
   const placed = roster.place(job, state.meta.settings.defaultTargets, random);
-  // Workers come and go with their programs, so the run waits for one.
+  // Workers connect and disconnect with their applications, so the run waits for one.
   const isAwaited = job.executor === 'worker' && change?.node === undefined;
   if (placed.type === 'no-target' && !isAwaited) {
     if (!isSettled) return { type: 'later' };
@@ -197,7 +197,7 @@ function completeRun(
     return command({ type: 'refuse', nowMs, request, name, uid: row.uid, message });
   }
   const isBackfill = scheduledAtMs !== undefined;
-  // A backfill gets its place in its turn, behind all else that waits; so does a run that shares units for which others wait.
+  // A backfill waits behind all other runs. A run also waits if older runs are waiting for the same units.
   const isBlackout = completing.schedules.isBlackout(row, nowMs);
   const mayBegin =
     placed.type === 'placed' &&
@@ -205,7 +205,7 @@ function completeRun(
     !isBlackout &&
     roster.hasUnitsLeft(state.limits, job, nowMs, placed.targets.length);
   const targets = mayBegin ? placed.targets : [];
-  // A run that does something else than its job says makes up for nothing.
+  // A run with overrides does not count as backfilling the time.
   const makesUp = isBackfill && change === undefined && isAtLevel(state, 7);
   const place = makesUp ? placeOf(completing.schedules, state, row, scheduledAtMs) : undefined;
   const own = {
@@ -222,7 +222,7 @@ function completeDrain(completing: Completing, request: RequestKey, name: string
   if (found !== undefined) return command({ type: 'drain-node', nowMs, request, node: found.node, isDrained });
   if (!isSettled) return { type: 'later' };
   const message = noSuchNode(name, roster);
-  // Nobody has a job without a name.
+  // No job has the empty name, so the refusal is never stale.
   return command({ type: 'refuse', nowMs, request, name: '', uid: null, message });
 }
 

@@ -1,15 +1,15 @@
-/** Counts nominal times and runs by what became of them, from the events of the state machine. */
+/** Counts fires and runs by outcome, from state machine events. */
 import type { Metrics } from '../../base/telemetry.ts';
 import { MISS_REASONS, SKIP_REASONS } from '../../jobs/fire.ts';
 import type { RunState } from '../../jobs/run.ts';
 import type { StateEvent } from '../state/event.ts';
 
-/** More than an entry takes to all servers, and less than an alert looks back. */
+/** Longer than replication takes, and shorter than an alert's window. */
 const OLD_MS = 60_000;
 const REASONS = { ran: [''], skipped: SKIP_REASONS, missed: MISS_REASONS } as const;
 const RUN_OUTCOMES = ['succeeded', 'partially-failed', 'failed', 'cancelled', 'missed'] satisfies RunState[];
 
-/** Names of the two counters. */
+/** Metric names of the two counters. */
 export interface OutcomeNames {
   readonly fires: string;
   readonly runs: string;
@@ -22,7 +22,7 @@ export class OutcomeCounter {
   constructor(metrics: Metrics, names: OutcomeNames) {
     this.#metrics = metrics;
     this.#names = names;
-    // All at 0: of a series that begins with its first incident, Prometheus sees no increase.
+    // Initialise to 0 so that `increase()` sees the first occurrence.
     for (const [outcome, reasons] of Object.entries(REASONS)) {
       for (const reason of reasons) metrics.count(names.fires, { outcome, reason }, 0);
     }
@@ -36,7 +36,7 @@ export class OutcomeCounter {
     this.#metrics.count(fires, { outcome: event.outcome, reason: event.reason }, event.count);
   }
 
-  /** Of an entry that is so old: a server may apply it again after a restart, and old events would look like new ones. */
+  /** Counts an entry's events unless it is old, since entries replayed after a restart would be counted again. */
   countEntry(events: readonly StateEvent[], ageMs: number): void {
     if (ageMs <= OLD_MS) for (const event of events) this.count(event);
   }

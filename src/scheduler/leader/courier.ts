@@ -1,8 +1,8 @@
 /**
- * The leader's courier: gives messages that are due to the messenger of this server, and proposes what came of them. A new leader finds
- * in the rows what the last one has not settled.
+ * The notification dispatcher: hands due notifications to this server's messenger and proposes the results. A new
+ * leader finds unsettled notifications in the rows.
  *
- *   message/… ──event, sweep──► messenger ──► settle-messages ──► row goes, or comes again later
+ *   message/… ──event, sweep──► messenger ──► settle-messages ──► row is removed or rescheduled
  */
 import type { AskOutcome } from '../../actors/actor.ts';
 import { CodedError } from '../../base/errors.ts';
@@ -31,43 +31,48 @@ export interface CourierOptions {
   ) => void;
 }
 
-/** With the messenger at once: more than wait for any one receiver, so that it holds up no others. */
+/** Maximum deliveries in flight. It exceeds one channel's queue, so a slow channel cannot block others. */
 const UNDER_WAY_MAX = 2_000;
-/** A messenger ends each try within a minute. */
+/** The messenger finishes each attempt within a minute. */
 const SEND_MS = 90_000;
 const WISHES_MS = 5_000;
-/** What came of messages shares an entry with what came of others. */
+/** Results are batched into one entry for this long. */
 const SETTLE_MS = 20;
 const REFUSED_MS = 1_000;
 const WISHES_MAX = 100;
-/** A new leader hears first how runs have ended while nobody led: they may have kept their promises. */
+/**
+ * A new leader first collects the results of runs that ended without a leader, since they may have met their deadlines.
+ */
 const HEARD_MS = 10_000;
 
 export class Courier {
   readonly #options: CourierOptions;
   readonly #underWay = new Set<string>();
-  /** By key: what came of messages, for the next entry. */
+  /** Delivery results for the next entry, by key. */
   readonly #news = new Map<string, readonly Undelivered[] | null>();
-  /** Their rows stay until that entry is applied. */
+  /** Keys with a proposed result. Their rows remain until it is applied. */
   readonly #settled = new Set<string>();
-  /** Runs whose start is being told, with the keys of what is to be told after it: no end may arrive before its start. */
+  /**
+   * Runs whose `started` notification is in flight, with the keys held back behind it so that no end arrives before its
+   * start.
+   */
   readonly #starting = new Map<string, Set<string>>();
   #isReading = false;
   #isSettling = false;
-  /** Some that are due had no room. */
+  /** Some due notifications exceeded the in-flight limit. */
   #isBehind = false;
-  /** What one entry settles; fewer after one that was too large. */
+  /** Results per entry; reduced after an entry was too large. */
   #settledMax = COMMAND_ITEMS_MAX;
   #slowRuns = new SlowRuns();
   #hasHeard = false;
-  /** A restore is ending what was open. This leadership begins anew after it, and would send again what was sent before. */
+  /** Suspended while a restore finishes. The leader resets afterwards and would send everything again. */
   #isHeld = false;
 
   constructor(options: CourierOptions) {
     this.#options = options;
   }
 
-  /** This server leads from now on, or no longer. */
+  /** Resets on a leadership change. */
   restart(): void {
     this.#underWay.clear();
     this.#news.clear();
@@ -88,11 +93,11 @@ export class Courier {
   hear(event: StateEvent): void {
     if (event.type === 'restore-complete') this.#isHeld = true;
     else if (event.type === 'message-due' && !this.#isHeld) this.#send(event.key);
-    // A new cluster rises to the level that knows wishes as soon as its servers have their sessions.
+    // A new cluster reaches the level that supports subscriptions as soon as its servers have sessions.
     else if (event.type === 'level-raised') this.#askWishes();
   }
 
-  /** With each sweep. */
+  /** Called after each sweep. */
   look(): void {
     const { state, leader } = this.#options;
     this.#askWishes();
@@ -131,7 +136,7 @@ export class Courier {
     });
   }
 
-  /** What raft refuses is still there at the next sweep. */
+  /** If Raft rejects the proposal, the next sweep finds the checks again. */
   #readChecks(from: string, to: string): void {
     const { leader } = this.#options;
     this.#rowsOf(from, to, (checks, nextFrom) => {
@@ -144,7 +149,7 @@ export class Courier {
     });
   }
 
-  /** A page of keys; `take` gets a turn of this leadership, or none. */
+  /** Reads a page of keys. `take` runs in the actor's turn, unless leadership has changed. */
   #rowsOf(from: string, to: string, take: (found: readonly string[], nextFrom: string | null) => void): void {
     const { state, leader } = this.#options;
     let then = (): void => {};
@@ -213,7 +218,7 @@ export class Courier {
       if (isAppended(outcome)) return;
       for (const [key, undelivered] of news) {
         this.#settled.delete(key);
-        // Nobody knows then whom it has not reached: all receive it again.
+        // Drop an oversized result: it becomes unknown, and all channels receive the notification again.
         this.#news.set(key, isTooLarge && news.length === 1 ? null : undelivered);
       }
       this.#settleSoon(isTooLarge ? SETTLE_MS : REFUSED_MS);
@@ -228,8 +233,8 @@ function subjectOf({ about }: MessageRow): { readonly run: string; readonly isSt
 }
 
 /**
- * The meta row has them, so it must stay small: of more rules those of each kind of reader are one for all jobs. The messenger leaves
- * out whoever wants none.
+ * Keeps the subscriptions small enough for the meta row: too many are merged into one per audience, covering all jobs.
+ * The messenger still applies the exact rules.
  */
 function fewWishes(wishes: readonly Wish[]): readonly Wish[] {
   if (wishes.length <= WISHES_MAX) return wishes;

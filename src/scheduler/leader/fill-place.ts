@@ -1,4 +1,4 @@
-/** For the leader: where a past time lies in the record of its job, so that `apply` can set it apart (`made-up.ts`). */
+/** Locates a backfilled time in its job's fire history, so that `apply` can split it out (`made-up.ts`). */
 import { countInstants, nextInstant, previousInstant } from '../../jobs/next.ts';
 import { statusRow } from '../state/applying.ts';
 import type { FillPlace } from '../state/command.ts';
@@ -7,16 +7,16 @@ import type { FireRow, JobRow } from '../state/rows.ts';
 import type { State } from '../state/state.ts';
 import type { Schedules } from './schedules.ts';
 
-/** Looked at from the newest on, for a time that begins none: one that lies further back is not marked. */
+/** Maximum rows searched, newest first. A time further back is not marked unless it starts a row. */
 const ROWS_MAX = 1_000;
 
-/** Undefined: the job has no record of the time, or its run is open. */
+/** Returns undefined if the time is not in the history or its fire is still open. */
 export function placeOf(schedules: Schedules, state: State, row: JobRow, nominalMs: number): FillPlace | undefined {
   const fire = fireAt(state, row.uid, nominalMs);
   if (fire === undefined || fire.outcome === 'open' || fire.lastMs < nominalMs) return undefined;
   const { firstMs, lastMs, count } = fire;
   if (count === 1) return firstMs === nominalMs ? { firstMs, count, before: null, after: null } : undefined;
-  // No schedule names the times of triggers: the last one alone is known, beside the first.
+  // Triggers follow no schedule, so only a range's first and last times are known.
   if (fire.isTrigger === true) {
     // Triggers of one millisecond cannot be split, because both parts would have the same key.
     if (firstMs === lastMs) return undefined;
@@ -28,7 +28,7 @@ export function placeOf(schedules: Schedules, state: State, row: JobRow, nominal
   const before = countInstants(schedule, context, firstMs - 1, nominalMs - 1);
   const afterCount = count - before.count - 1;
   const afterMs = nextInstant(schedule, context, nominalMs);
-  // Zone data may have changed since the stretch was written.
+  // Time zone data may have changed since the range was written.
   if (afterCount < 0 || (afterCount === 0) !== (nominalMs === lastMs)) return undefined;
   return {
     firstMs,

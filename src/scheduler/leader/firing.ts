@@ -1,6 +1,6 @@
 /**
- * What falls due: takes it from the due index, plans it as the next links of its job's chain, gives each link its targets,
- * and packs the links into commands. A job has one fire on its way at most, and comes back with its `due-moved`.
+ * Fires due jobs: takes them from the due index, plans their next links, chooses targets and packs the links into
+ * commands. A job has at most one fire in flight, and is rescheduled by its `due-moved` event.
  */
 import type { Random } from '../../base/random.ts';
 import { nextDue } from '../../jobs/catch-up.ts';
@@ -25,27 +25,30 @@ export interface FiringOptions {
   readonly schedules: Schedules;
   readonly picture: Picture;
   readonly random: Random;
-  /** Whether this server has led for long enough to know who lives: nothing misses its time before. */
+  /**
+   * Whether this server has led long enough to know which nodes are alive. No run is missed for lack of a slot before
+   * then.
+   */
   readonly isSettled: () => boolean;
 }
 
-/** One command's worth. */
+/** The contents of one `fire` command. */
 export interface Fired {
-  /** The jobs that fire: held until the command is applied. */
+  /** The jobs that fire; reserved until the command is applied. */
   readonly uids: readonly string[];
   readonly items: readonly FireItem[];
 }
 
-/** What a paused job skips is written once in this time, though the first of it at once. */
+/** A paused job's first skip is recorded immediately, and further skips at this interval. */
 const PAUSED_EVERY_MS = 60_000;
-/** A job whose instant this server's rules do not find is looked at again so much later. */
+/** Recheck delay for a job that is due by its row but not by this server's schedule rules. */
 const NOTHING_DUE_MS = 1_000;
 
 interface Look {
   readonly nowMs: number;
-  /** For the reservations. */
+  /** Timestamp for reservations. */
   readonly monotonicMs: number;
-  /** Else what finds no slot fires all the same, and waits. */
+  /** If false, a job without a free slot fires anyway and its run waits. */
   readonly mayHoldBack: boolean;
 }
 
@@ -57,22 +60,22 @@ export class Firing {
     this.#options = options;
   }
 
-  /** This server leads from now on, or no longer. */
+  /** Resets on a leadership change. */
   restart(): void {
     this.#heldBack.clear();
   }
 
-  /** The job is gone. */
+  /** Drops a deleted job. */
   forget(uid: string): void {
     this.#heldBack.remove(uid);
   }
 
-  /** Whether slots that come free are of use here. */
+  /** Whether any due or backlogged job could use a free slot. */
   wantsSlots(nowMs: number): boolean {
     return this.#heldBack.size > 0 || this.#dueMs <= nowMs;
   }
 
-  /** When something is to be done next, even if no slot comes free. */
+  /** When `fire` is next needed, even if no slot frees up. */
   get nextMs(): number {
     return Math.min(this.#dueMs, this.#heldBack.nextMs);
   }
@@ -82,7 +85,7 @@ export class Firing {
     return Math.min(due.nextMs, paused.nextMs);
   }
 
-  /** What is more than one turn has time for stays due. `monotonicMs`: for the reservations. */
+  /** Plans as many due jobs as one turn allows; the rest stay due. `monotonicMs` is the timestamp for reservations. */
   fire(nowMs: number, monotonicMs: number): readonly Fired[] {
     const { state, picture } = this.#options;
     const { due, paused, roster } = picture;
@@ -93,7 +96,7 @@ export class Firing {
     };
     let looksLeft = Math.min(COMMAND_ITEMS_MAX, roster.placementsPerTurn);
     if (this.#heldBack.size > 0 && roster.freeSlots > 0) {
-      // Many nodes that are full must not keep what is due from those that are not.
+      // A backlog for full nodes must not starve due jobs that have free nodes.
       const leftForDue = this.#dueMs <= nowMs ? Math.floor(looksLeft / 2) : 0;
       for (const { uid } of this.#heldBack.inTurn()) {
         if (looksLeft <= leftForDue) break;
@@ -117,12 +120,12 @@ export class Firing {
     const { nowMs, mayHoldBack } = look;
     const row = jobRow(state, uid);
     const sinceMs = this.#heldBack.sinceMs(uid);
-    // The times of a job that is disabled become one stretch when it is enabled again.
+    // A disabled job's times are recorded as one range when it is enabled again.
     if (row === undefined || row.job.disabled || reservations.has(uid) || quarantineOf(state, uid) !== null) {
       this.#heldBack.remove(uid);
       return [];
     }
-    // What was held back for want of a slot has missed its time, and nobody else knows since when.
+    // A backlogged job is decided now, because only the backlog knows how long it has waited.
     const decidedMs = sinceMs === null ? this.#decidedMs(row, nowMs) : nowMs;
     if (decidedMs > nowMs) {
       this.#heldBack.remove(uid);
@@ -141,13 +144,16 @@ export class Firing {
     if (planned.length > 0) return this.#placeLinks(row, planned, placed, look);
     const status = statusRow(state, uid);
     const { nextMs } = status;
-    // A server with other zone data has written the next time: this one goes by its own, and never spins.
+    // A server with other time zone data stored the next time. Use this server's, with a minimum delay to avoid
+    // spinning.
     const ownMs = nextMs && (nextDue(undecided(schedules, row, status)) ?? nextMs);
     due.set(uid, ownMs && Math.max(ownMs, nowMs + NOTHING_DUE_MS));
     return [];
   }
 
-  /** By when the times of a job are to be decided that has a delay, or is paused, as its newest outcome says. */
+  /**
+   * Returns when to decide a due job: after its jitter, or at the next interval if its pause is already being recorded.
+   */
   #decidedMs(row: JobRow, nowMs: number): number {
     const { state, schedules } = this.#options;
     const { job, uid } = row;
@@ -164,7 +170,7 @@ export class Firing {
     return isSaid ? Math.min(heldUntilMs(pauses) + 1, nextMs + PAUSED_EVERY_MS) : nowMs;
   }
 
-  /** What a pause that is over has skipped and nobody has written yet: a next pause takes its place, and would not know of it. */
+  /** Returns the unrecorded skips of an ended pause. They must be written before another pause replaces it. */
   #leftByPause(row: JobRow, nowMs: number): readonly FireItem[] {
     const { state, schedules } = this.#options;
     const { paused, nextMs } = statusRow(state, row.uid);
@@ -174,7 +180,7 @@ export class Firing {
     return rest === -1 ? planned : planned.slice(0, rest);
   }
 
-  /** What is skipped, stops others first or waits for them, and what is shed, is decided at once. */
+  /** Fires that are skipped, shed, or replace or queue behind other runs need no slot and are decided immediately. */
   #needsSlot({ job, uid }: JobRow, nowMs: number): boolean {
     const { state } = this.#options;
     const { openRuns, paused } = statusRow(state, uid);
@@ -182,7 +188,7 @@ export class Firing {
     return !isInTheWay && !isScarce(state) && heldUntilMs(pausesOf(job, paused, state.pauses)) < nowMs;
   }
 
-  /** A job's next links with their targets: as many as fit one command, the rest follows with the next. */
+  /** Adds targets to as many of a job's links as fit one command. */
   #placeLinks(
     row: JobRow,
     planned: readonly FireItem[],
@@ -200,9 +206,9 @@ export class Firing {
     for (const item of planned) {
       const placed: Placed | null = item.plan === 'run' ? (next ?? roster.place(job, defaultTargets, random)) : null;
       if (placed !== null) next = null;
-      // The first may wait in the line; the others are due again once this command is applied.
+      // The first run may wait for a slot; the others become due again after this command is applied.
       if (placed?.type === 'no-slot' && !isOneAtATime(job) && links.some(({ plan }) => plan === 'run')) break;
-      // Where older runs wait for units that it shares, it lines up behind them.
+      // The run waits if older runs are waiting for the same units.
       const mayBegin =
         placed?.type === 'placed' &&
         !isBlackout &&
@@ -212,26 +218,26 @@ export class Firing {
       const hasNoPlace = placed !== null && placed.type !== 'placed';
       links.push({ ...item, targets: chosen, ...(hasNoPlace ? lackFor(state, roster, job) : {}) });
       targets = [...targets, ...chosen];
-      // At once: the next link must not count on the same slots.
+      // Reserve immediately, so that the next link cannot use the same slots.
       reservations.hold(uid, targets, monotonicMs);
     }
     return links;
   }
 }
 
-/** `apply` looks at the open runs of a job whose runs must not overlap. */
+/** Returns the number of active runs that `apply` will examine for overlap. */
 function openRunsInTheWay(state: State, uid: string): number {
   const job = jobRow(state, uid)?.job;
   return job !== undefined && isOneAtATime(job) ? statusRow(state, uid).openRuns : 0;
 }
 
-/** Packs links into as few commands as they fit. */
+/** Packs links into as few commands as possible. */
 class Commands {
   readonly #packed: { uids: string[]; items: FireItem[] }[] = [];
   #work = 0;
   #targets = 0;
 
-  /** `openRuns`: that are looked at for them. */
+  /** `openRuns` is the number of active runs that `apply` will examine for these links. */
   add(uid: string, links: readonly FireItem[], openRuns: number): void {
     const work = links.length + openRuns;
     const targets = links.reduce((sum, link) => sum + link.targets.length, 0);

@@ -1,8 +1,8 @@
 /**
- * Jobs that are due while no node that they want has a slot free, and that are too many to be given a wait each in the state, which costs
- * as much as a run: some a second get one, so that people see what waits. The others are held back outside the log, and most have a slot
- * a moment later. There is a line for each wish of nodes, the oldest job first, so that a look costs as much as there are slots, however
- * many are held back.
+ * The backlog: due jobs for which no matching node has a free slot. A wait row costs as much as a run, so only a few
+ * jobs per second get one, to make the waiting visible. The rest are kept outside the log, and most get a slot moments
+ * later. There is one FIFO queue per node selector, so a pass costs time proportional to the free slots and not to the
+ * backlog.
  */
 import type { Job } from '../../jobs/job.ts';
 
@@ -15,10 +15,10 @@ export interface Held {
 }
 
 export class HeldBack {
-  /** By the wish: uids with the time since when. */
+  /** By node selector: job uids with the time at which they were added. */
   readonly #lines = new Map<string, Map<string, number>>();
   readonly #wishes = new Map<string, string>();
-  /** Wishes that the last looks have passed, which ended before the others had their turn. */
+  /** Selectors already found full by recent passes that ended before reaching the others. */
   readonly #passed = new Set<string>();
   #linedUp = 0;
   #lineUpFromMs = 0;
@@ -27,7 +27,7 @@ export class HeldBack {
     return this.#wishes.size;
   }
 
-  /** One that is held back already keeps its place. */
+  /** A job already in the backlog keeps its position. */
   add(uid: string, { tags, targets, executor }: Pick<Job, 'tags' | 'targets' | 'executor'>, nowMs: number): void {
     const wish = JSON.stringify([tags, targets, executor]);
     if (this.#wishes.get(uid) === wish) return;
@@ -53,15 +53,14 @@ export class HeldBack {
     this.#lineUpFromMs = 0;
   }
 
-  /** Null: it is not held back. */
+  /** Returns null if the job is not in the backlog. */
   sinceMs(uid: string): number | null {
     return this.#lines.get(this.#wishes.get(uid) ?? '')?.get(uid) ?? null;
   }
 
   /**
-   * The oldest first. One that is still held back when the next is asked for has found no slot, and its whole line is passed: all in it
-   * want the same. Where a look ends before all
-   * lines had their turn, the next one goes on with the others.
+   * Yields jobs oldest first. A job that the caller leaves in the backlog found no slot, so the rest of its queue is
+   * skipped. If the caller stops early, the next pass continues with the remaining queues.
    */
   *inTurn(): Iterable<Held> {
     const open = new Set([...this.#lines.keys()].filter((wish) => !this.#passed.has(wish)));
@@ -75,7 +74,7 @@ export class HeldBack {
     this.#passed.clear();
   }
 
-  /** Whether one more gets its wait now; that counts as one. */
+  /** Rate limit for giving backlogged jobs a wait row. Each call consumes one permit. */
   mayLineUp(nowMs: number): boolean {
     if (nowMs >= this.#lineUpFromMs) {
       this.#lineUpFromMs = nowMs + LINE_UP_EVERY_MS;
@@ -85,7 +84,7 @@ export class HeldBack {
     return this.#linedUp <= LINED_UP_MAX;
   }
 
-  /** When the next gets its wait; infinite if there is none. */
+  /** When the next job may get a wait row; infinite if the backlog is empty. */
   get nextMs(): number {
     return this.size === 0 ? Number.POSITIVE_INFINITY : this.#lineUpFromMs;
   }

@@ -1,13 +1,13 @@
 /**
- * The order of the runs of one job that wait for a place, where some have a priority. Each step of it counts as much as a minute of
- * waiting, so that every run becomes the first one in the end. Other jobs are not passed: the job takes its turns in the line as ever.
+ * Orders one job's waiting runs by priority. Each priority step is worth a minute of waiting, so no run starves.
+ * Priorities never let a run overtake other jobs.
  */
 import type { WaitRow } from '../state/rows.ts';
 
 const STEP_MS = 60_000;
 
 export class JobOrder {
-  /** The first one first. */
+  /** Sorted by rank. */
   readonly #waits: WaitRow[];
 
   constructor(waits: readonly WaitRow[]) {
@@ -18,7 +18,7 @@ export class JobOrder {
     return this.#waits.values();
   }
 
-  /** Behind those that count as much. */
+  /** Inserts after runs of equal rank. */
   add(wait: WaitRow): void {
     this.#waits.splice(this.#placeOf(rankOf(wait) + 1), 0, wait);
   }
@@ -31,7 +31,7 @@ export class JobOrder {
     }
   }
 
-  /** Of the first that has this rank or a later one. */
+  /** Returns the index of the first run with this rank or a later one. */
   #placeOf(rank: number): number {
     let low = 0;
     let high = this.#waits.length;

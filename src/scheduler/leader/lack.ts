@@ -1,4 +1,4 @@
-/** The leader counts nodes when it has no place for a run, and the run keeps what it has counted. */
+/** Counts matching nodes when a run cannot be placed, so that the run can record why. */
 import type { Job } from '../../jobs/job.ts';
 import type { Lack } from '../../jobs/run.ts';
 import { isAtLevel } from '../state/feature-level.ts';
@@ -6,12 +6,12 @@ import { jobOfRun } from '../state/job-of-run.ts';
 import type { State } from '../state/state.ts';
 import type { Roster } from './roster.ts';
 
-/** For a command; nothing where not all servers know it yet. */
+/** Returns the `lack` field for a command; empty below feature level 4. */
 export function lackFor(state: State, roster: Roster, job: Job | undefined): { readonly lack?: Lack } {
   return job !== undefined && isAtLevel(state, 4) ? { lack: roster.lackFor(job, isAtLevel(state, 7)) } : {};
 }
 
-/** For many runs at once: nodes are counted once for all that want the same nodes and executor, and not for more than a turn has time for. */
+/** Batch form of `lackFor`: counts once per node selector, and only for as many selectors as one turn allows. */
 export function lacksOf(state: State, roster: Roster): (run: string) => { readonly lack?: Lack } {
   const known = new Map<string, { readonly lack?: Lack }>();
   return (run) => {

@@ -1,6 +1,6 @@
 /**
- * Delayed runs whose time is near: a page of the index on the disk, and what comes into that stretch of time meanwhile. Those that are due
- * begin a few at a time, so that neither a crowd of them nor the runs that they become are in the memory of the leader.
+ * Fires the timers in `later/…`. It holds one page of the on-disk index, plus timers added to that time window since.
+ * Due runs are released in small batches, so that a burst fills neither the leader's memory nor the wait queue.
  */
 import { CodedError } from '../../base/errors.ts';
 import { COMMAND_ITEMS_MAX } from '../state/command.ts';
@@ -14,16 +14,19 @@ import type { Leader } from './leader.ts';
 
 const AHEAD_MS = 5_000;
 const PAGE_ROWS = 1_000;
-/** Of all runs that may wait. Delayed ones begin late rather than fill the line, from which others would be refused. */
+/**
+ * Backpressure: delayed runs are not released while this share of `pendingRunsMax` is waiting, so that other runs are
+ * not refused.
+ */
 const WAITING_SHARE = 0.5;
 const FIRST = 'later/';
 
 export class Later {
   readonly #state: State;
   readonly #leader: Pick<Leader, 'propose' | 'inTurn' | 'lookSoon'>;
-  /** All up to their horizon, unless they are many. */
+  /** The timers up to the horizon. */
   readonly #near = new Alarms();
-  /** Where the next page begins. */
+  /** Start key of the next page. */
   #from = FIRST;
   #isReading = false;
   #isEnding = false;
@@ -36,7 +39,7 @@ export class Later {
     this.#near.horizonMs = 0;
   }
 
-  /** This server leads from now on, or no longer. */
+  /** Resets on a leadership change. */
   restart(): void {
     this.#near.clear();
     this.#near.horizonMs = 0;
@@ -51,7 +54,7 @@ export class Later {
     else if (event.type === 'quarantine-ended') this.#mustRewind = true;
   }
 
-  /** When to look next; infinite: when something changes. */
+  /** When to poll next; infinite if only an event can create work. */
   get nextMs(): number {
     if (!this.#isAny || this.#isEnding || !this.#hasRoom) return Number.POSITIVE_INFINITY;
     return this.#isReading ? this.#near.nextMs : Math.min(this.#near.nextMs, this.#readMs);
@@ -80,7 +83,7 @@ export class Later {
     return !isScarce(this.#state) && waits < WAITING_SHARE * settings.pendingRunsMax;
   }
 
-  /** When the next page is wanted. */
+  /** When to read the next page. */
   get #readMs(): number {
     return this.#near.size < PAGE_ROWS ? this.#near.horizonMs - AHEAD_MS / 2 : Number.POSITIVE_INFINITY;
   }
@@ -89,7 +92,7 @@ export class Later {
     this.#isReading = true;
     if (this.#mustRewind) this.#from = FIRST;
     this.#mustRewind = false;
-    // At once, so that nothing is lost that comes while the disk is read.
+    // Extend the horizon first, so that timers added during the read are not lost.
     this.#near.horizonMs = untilMs;
     const to = keys.endOf('later', untilMs);
     let then = (): void => {};
@@ -100,7 +103,7 @@ export class Later {
         this.#isReading = false;
         for (const { key } of rows) this.#near.set(...partsOf(key));
         this.#from = nextFrom ?? to;
-        // The rest of the last ms comes with the next page.
+        // The remaining timers of the last ms come with the next page.
         if (nextFrom !== null) this.#near.horizonMs = partsOf(nextFrom)[1];
         this.#leader.lookSoon();
       };

@@ -1,4 +1,4 @@
-/** What the leader and those who work for it give one another. */
+/** Interfaces between the scheduler actor and its components. */
 import type { AskOutcome } from '../../actors/actor.ts';
 import type { RaftAnswer, RaftRequest } from '../../raft/raft-protocol.ts';
 import type { Command } from '../state/command.ts';
@@ -12,50 +12,53 @@ export interface CompleteMessage {
   readonly call: WriteCall;
 }
 
-/** `Word`: what nodes say, which the dispatcher understands. */
+/** `NodeMessage` is the type of the messages that nodes send to the dispatcher. */
 export type SchedulerMessage<Word> =
   | LeadingMessage
   | EventsMessage
   | CompleteMessage
   | { readonly type: 'from-node'; readonly message: Word }
-  /** A timer or an answer of its own; void once leadership has changed. */
+  /** A timer or reply callback; dropped if leadership has changed. */
   | { readonly type: 'run'; readonly epoch: number; readonly run: () => void };
 
-/** What the leader lends its dispatcher. */
+/** The services that the scheduler actor offers its components. */
 export interface Leader {
   readonly picture: Picture;
-  /** Raft's. */
+  /** The Raft term. */
   readonly term: number;
-  /** Logged time of the newest entry that the leader found. */
+  /** Logged time of the newest entry when this leader took office. */
   readonly sinceMs: number;
-  /** Logged time, as a command carries it. */
+  /** The timestamp for a command proposed now. */
   readonly nowMs: number;
-  /** `settled` hears whether raft has appended it; never, should leadership change first. */
+  /** `settled` receives Raft's response, unless leadership changes first. */
   propose(command: Command, settled?: (outcome: AskOutcome<RaftAnswer>) => void): void;
   askRaft(request: RaftRequest, deadlineMs: number, answered: (outcome: AskOutcome<RaftAnswer>) => void): void;
-  /** Like all that is handed over here, `run` gets a turn of the leader's, and is dropped if leadership has changed by then. */
+  /** Like every callback here, `run` executes in the actor's turn and is dropped if leadership has changed. */
   after(delayMs: number, run: () => void, looseMs?: number): void;
-  /** For call-backs from outside: gives what may be called at any time. */
+  /** Wraps `run` so that it can be called from outside the actor. */
   inTurn(run: () => void): () => void;
-  /** Slots came free: whoever waits gets them at once, then what is due. */
+  /** Gives freed slots to waiting runs first, then to due jobs. */
   fillSlots(): void;
-  /** The job must not run now, whatever started it. */
+  /** Whether the job is in a blackout, when no run of any cause may start. */
   isBlackout(uid: string): boolean;
-  /** Which nodes take work has changed. One look for all of them, since it may have to try all nodes. */
+  /** Schedules a scheduling pass. Calls are coalesced, since a pass may have to examine every node. */
   lookSoon(): void;
 }
 
-/** Orders and results, on the same leader; lives in a folder above this one. */
+/** The dispatcher, which sends orders to nodes and collects results. It is implemented in a higher layer. */
 export interface Dispatching<Word> {
-  /** Before anything else is done with a message. */
+  /** Called before each message is handled. */
   awake(): void;
-  /** This server leads from now on, or no longer. */
+  /** Resets on a leadership change. */
   restart(isLeading: boolean): void;
-  /** The picture knows of it already. */
+  /** Called after the leader's cache has been updated with the event. */
   hear(event: StateEvent): void;
   take(word: Word): void;
-  /** Every five seconds; `isFirst`: the picture has just become complete. */
+  /** Called after each sweep. `isFirst`: the cache has just been loaded. */
   review(isFirst: boolean): void;
-  /** This server is about to stop, nobody takes work any more, and there is nobody to lead in its place. */
+  /**
+   * This server is shutting down, no node takes work and no other server can lead, so due jobs are left to the next
+   * leader.
+   */
   readonly isLeftToNext: boolean;
 }

@@ -1,4 +1,7 @@
-/** A message as receivers get it, from its row. The words are made here, since rows must be the same whatever build makes them. */
+/**
+ * Renders a notification from its row. The text is built here and not in `apply`, since rows must not depend on the
+ * build.
+ */
 import { roundDuration, shortDuration } from '../../jobs/field-kinds.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { type Lacking, lackWords, missWords, waitWords } from '../../jobs/lack-words.ts';
@@ -53,7 +56,7 @@ export function messageFrom(
   return { type: 'send', message, only };
 }
 
-/** Nothing more comes of the job until somebody resumes it, which a mail must say. */
+/** A paused job sends nothing more until it is resumed, so the notification must say so. */
 function pausedWords({ reason }: Pause): string {
   return `. The job is paused${reason === '' ? '' : `: ${reason}`}`;
 }
@@ -88,7 +91,7 @@ function failureWords(state: State, uid: string, run: ToldRun): string {
   return `${endingWords({ ...run, exit_code: run.exitCode })}${why}`;
 }
 
-/** As the nodes are now, since the run waits for them still. */
+/** Describes the nodes as they are now, since the run is still waiting. */
 function lackingNow(state: State, { reason, run }: News, roster: Roster): Lacking {
   const job = run === null || reason !== '' ? undefined : jobOfRun(state, run.id);
   return { lack: job && roster.lackFor(job), tags: job?.tags ?? null, nodes: roster.tagsPresent };

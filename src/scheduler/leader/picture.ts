@@ -1,12 +1,11 @@
 /**
- * The leader's one picture of the rows that it acts on: what is due, what waits, which nodes there are, what is open on them, and
- * what is on its way through the log.
+ * The leader's cache of the rows that it acts on: due jobs, waits, nodes, open executions and in-flight proposals.
  *
- *   first sweep ──► all of it, read from the rows ──┐
- *   events ───────► each change, as it is applied ──┴─► picture
- *   later sweeps ─► what falls due next
+ *   first sweep ──► loads everything from the rows ──┐
+ *   events ───────► each change, as it is applied ───┴─► cache
+ *   later sweeps ─► load the jobs due next
  *
- * What an event says while a sweep reads is newer than what the sweep finds.
+ * An event that arrives during a sweep takes precedence over what the sweep reads.
  */
 import { parseExecutionId, parseRunId } from '../../jobs/ids.ts';
 import type { AssignItem } from '../state/command.ts';
@@ -24,30 +23,35 @@ import { type Found, scanFound } from './sweep.ts';
 import { Waiting } from './waiting.ts';
 
 export class Picture {
-  /** Jobs by their next instant: the first stretch of the due index on disk, since a million of them do not belong in memory. */
+  /**
+   * Jobs by next scheduled time. Only the start of the on-disk due index is held, since there may be a million jobs.
+   */
   readonly due = new Alarms();
-  /** Paused jobs that are due, by when their times are to be decided: not one by one, or many of them would cost as much as runs. */
+  /**
+   * Due jobs that are paused or in their jitter, by when to decide them. Skips are batched, or they would cost as much
+   * as runs.
+   */
   readonly paused = new Alarms();
   readonly waiting = new Waiting();
   readonly roster = new Roster();
   readonly reservations = new Reservations(this.roster);
-  /** Executions that are assigned and have not ended, of jobs that are there or whose units of shared limits are still taken. */
+  /** Assigned, unfinished executions whose job exists or that still hold shared-limit units. */
   readonly open = new Map<string, OpenRow>();
   readonly #state: State;
   readonly #aheadMs: number;
-  /** Keys of what has changed since the sweep that is under way began; null between sweeps. */
+  /** Keys changed since the current sweep started; null between sweeps. */
   #touched: Set<string> | null = null;
-  /** Whether the first sweep since this server leads is done. */
+  /** Whether this leader's first sweep has finished. */
   #isRead = false;
 
-  /** `aheadMs`: so much of the due index is held in memory; two sweeps. */
+  /** `aheadMs` is how much of the due index is held in memory: two sweep intervals. */
   constructor(state: State, aheadMs = 10_000) {
     this.#state = state;
     this.#aheadMs = aheadMs;
     this.due.horizonMs = 0;
   }
 
-  /** This server leads from now on, or no longer: nothing is known until the first sweep. */
+  /** Clears the cache on a leadership change. */
   restart(): void {
     this.due.clear();
     this.due.horizonMs = 0;
@@ -71,14 +75,14 @@ export class Picture {
       case 'job-deleted':
         this.#touched?.add(event.uid);
         reservations.release(event.uid);
-        // Looks at all that is open: not for each ephemeral job that is done.
+        // This scans all open executions, so avoid it for each finished ephemeral job.
         if (event.hasOpenRuns) this.#orphan(event.uid);
         this.paused.set(event.uid, null);
         return due.set(event.uid, null);
       case 'waiting': {
         const key = keys.wait(event.wait.run, event.wait.ordinal);
         this.#touched?.add(key);
-        // It comes again for an assignment that could not be made.
+        // The event is repeated when an assignment fails.
         reservations.release(key);
         return waiting.add(event.wait);
       }
@@ -129,10 +133,12 @@ export class Picture {
     }
   }
 
-  /** Reads all that a new leader must know, later what falls due next; what is found is for `take`. One sweep at a time. */
+  /**
+   * Reads the rows for `take`: everything the first time, and later only due jobs and purges. Run one sweep at a time.
+   */
   sweep(nowMs: number, done: (error: Error | null, found: Found) => void): void {
     const horizonMs = nowMs + this.#aheadMs;
-    // From now on, so that what is moved into the new stretch while the sweep reads is not lost to both.
+    // Extend the horizon first, so that a job moved into the new window during the read is not lost.
     this.due.horizonMs = horizonMs;
     this.#touched = new Set();
     scanFound(this.#state, { isFirst: !this.#isRead, horizonMs }, done);
@@ -153,7 +159,7 @@ export class Picture {
     for (const [execution, { node }] of this.open) this.roster.opened(node, execution);
   }
 
-  /** Raft has not appended the fires of these jobs: they are due again. */
+  /** Makes jobs due again after Raft rejected their fires. */
   takeBackFires(uids: readonly string[]): void {
     for (const uid of uids) {
       this.reservations.release(uid);
@@ -162,19 +168,22 @@ export class Picture {
     }
   }
 
-  /** Raft has not appended the places of these waits: they wait again. */
+  /** Makes waits assignable again after Raft rejected their assignments. */
   takeBackPlaces(items: readonly AssignItem[]): void {
     for (const { run, ordinal } of items) this.reservations.release(keys.wait(run, ordinal));
   }
 
-  /** Where a pause may have changed, the jobs that it has held back are looked at anew: some in each turn, since there may be a million. */
+  /**
+   * Re-examines paused jobs after a pause may have changed. They are processed a few per turn, since there may be a
+   * million.
+   */
   #decidePaused(result: Result): void {
     const { paused } = this;
     if (result.type === 'pauses') paused.ring();
     else if (result.type === 'job' && paused.has(result.job.uid)) paused.set(result.job.uid, 0);
   }
 
-  /** What runs of a deleted job goes on and holds its slot, while its rows are removed bit by bit. */
+  /** A deleted job's executions keep running and occupy their slots while its rows are purged. */
   #orphan(uid: string): void {
     for (const execution of this.open.keys()) {
       if (execution.startsWith(`${uid}-`) && !isHeldOpen(this.#state, execution)) this.open.delete(execution);

@@ -1,7 +1,7 @@
 /**
- * Gives runs and targets that wait a place, as slots come free, in turns of their priorities (`waiting.ts`). Where there is none for
- * a job, its other waits are passed, and however long a line is, each gets its turn: a look that ends early goes on behind those
- * it has passed.
+ * Assigns waiting runs and targets to free slots, taking turns by priority (`waiting.ts`). If a job finds no slot, its
+ * other waits are skipped. A pass that ends early resumes behind the waits that it examined, so every wait is reached
+ * however long the queue is.
  */
 import type { Random } from '../../base/random.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
@@ -48,59 +48,61 @@ export interface PlacingOptions {
 
 export interface Look {
   readonly items: readonly AssignItem[];
-  /** When to look again; null: when something changes. */
+  /** When to run the next pass; null if only a change requires one. */
   readonly againMs: number | null;
-  /** Free slots that are left to what is due and has no place in the line yet. */
+  /** Free slots left for due jobs that have no wait row yet. */
   readonly leftForDue: number;
 }
 
 /**
- * Waits that find a place, or none, together: those of a kind, or of one run, and of them the runs as a whole, the targets for a
- * node, one target, or any.
+ * A set of waits that can all be placed or all not: they share a placement key or a run, and are whole runs, targets
+ * pinned to one node, a single target, or unpinned targets.
  */
 type Group = string;
 
-/** What the lines of one look have in common. */
+/** State shared by the queues during one pass. */
 interface Search {
   readonly nowMs: number;
   readonly lines: number;
-  /** Groups of waits for which there is no place now. */
+  /** Groups that cannot be placed now. */
   readonly hopeless: Set<Group>;
-  /** By uid of the job. */
+  /** Active pauses by job uid. */
   readonly pauses: Map<string, readonly PauseView[]>;
-  /** The same: whether the job must not run now. */
+  /** By job uid: whether the job is in a blackout. */
   readonly blackouts: Map<string, boolean>;
-  /** The same: whether a run of the job is running, or was placed by this look. Only for jobs whose runs must not overlap. */
+  /** By job uid, for jobs that forbid overlap: whether a run is running or was placed by this pass. */
   readonly running: Map<string, boolean>;
-  /** As they will be with what this look has placed. */
+  /** The limits including this pass's placements. */
   limits: readonly SharedLimit[];
-  /** When the rate of a limit gives units to those that wait for them; infinite: nobody waits for that. */
+  /** When a rate limit next admits a waiting run; infinite if none is waiting for that. */
   rateMs: number;
-  /** A line was too long to be walked to its end. */
+  /** A queue was too long to scan to its end. */
   isCut: boolean;
-  /** Waits that were passed behind `WAITS_IN_VAIN` in a row that have found no place. */
+  /** Waits examined after `FAILED_STREAK_MAX` consecutive ones could not be placed. */
   inVain: number;
 }
 
-/** Placements tried in one look, and waits passed in all. */
+/** Per-pass limits on placements tried and waits examined. */
 const WAITS_PER_LOOK = 1_000;
 const WAITS_PASSED_PER_LOOK = 10_000;
 const NEXT_WAITS_MS = 250;
-/** A line is walked on behind so many in a row that find no place only once in a while, not for each slot that comes free. */
+/**
+ * After this many consecutive unplaceable waits, the scan continues only occasionally instead of for every freed slot.
+ */
 const WAITS_IN_VAIN = 50;
 const WAITS_PAUSE_MS = 50;
-/** So that a long line takes some percent of the thread at most. */
+/** Limits fruitless scanning of a long queue to a few percent of the thread. */
 const WAITS_IN_VAIN_PER_MS = 100;
-/** Whoever is silent for so long has lost its session; one that has not, and takes no work, drains. */
+/** A node silent for this long has lost its session. If it still has one and takes no work, it is draining. */
 const SILENT_MS = 10_000;
 
 export class Placing {
   readonly #options: PlacingOptions;
   readonly #spread: Spread;
   readonly #turns = new Turns();
-  /** A long line is walked often, and its runs do not change while they wait. */
+  /** Cached placement keys: a long queue is scanned often, and its runs do not change while they wait. */
   readonly #kinds = new WeakMap<WaitRow, string>();
-  /** No line is walked on in vain before. */
+  /** No fruitless scan continues before this time. */
   #fromMs = 0;
 
   constructor(options: PlacingOptions) {
@@ -108,7 +110,7 @@ export class Placing {
     this.#spread = new Spread(options.state, options.picture.reservations);
   }
 
-  /** `monotonicMs`: for the reservations. `isAnyDue`: there is something due, which has its turn with the runs by schedule. */
+  /** `monotonicMs` is the timestamp for reservations. With `isAnyDue`, due jobs share the turns of scheduled runs. */
   place(nowMs: number, monotonicMs: number, isAnyDue = false): Look {
     const { state, picture } = this.#options;
     const { waiting, roster, reservations } = picture;
@@ -130,7 +132,7 @@ export class Placing {
       inVain: 0,
     };
     const lines = new Map(priorities.map((priority) => [priority, this.#search(priority, search)]));
-    // Whoever waits, it comes behind those of its priority that are in the line.
+    // Due jobs always get a turn, behind the waiting runs of their priority.
     if (isAnyDue && !lines.has(DUE_PRIORITY)) lines.set(DUE_PRIORITY, this.#search(DUE_PRIORITY, search));
     const items: AssignItem[] = [];
     let targets = 0;
@@ -156,7 +158,7 @@ export class Placing {
       items.push(found);
     }
     const isShort = search.inVain > 0 && nowMs < this.#fromMs;
-    // Of those behind, which this look has not reached.
+    // Keep the units reserved for waits that this pass did not reach.
     if (isShort) roster.keptUnits = keptUnits;
     const againMs = Math.min(
       search.rateMs,
@@ -168,7 +170,7 @@ export class Placing {
     return { items, againMs: againMs === Number.POSITIVE_INFINITY ? null : againMs, leftForDue };
   }
 
-  /** Finds places for the waits of one priority, one after another, as they are free when the next is asked for. */
+  /** Lazily places the waits of one priority, each against the slots that are free when it is requested. */
   *#search(priority: number, search: Search): Generator<AssignItem, undefined> {
     const { waiting, roster, reservations } = this.#options.picture;
     const { nowMs, hopeless } = search;
@@ -180,7 +182,7 @@ export class Placing {
     let inVain = 0;
     for (const wait of waiting.line(priority)) {
       if (tried >= triedMax || passed >= passedMax) {
-        // Those behind them must get their turn.
+        // Rotate the queue so that the next pass reaches the rest.
         waiting.postpone(priority, passed);
         search.isCut = true;
         return;
@@ -207,7 +209,7 @@ export class Placing {
       if (isWhole && job !== undefined && this.#lacksParents(run, job)) continue;
       const units = job?.limits ?? null;
       if (!(isWhole ? hasUnits : isInRate)(search.limits, units, nowMs)) {
-        // Its job had to be looked up, which costs as much as a placement.
+        // The job lookup costs as much as a placement.
         tried += 1;
         hopeless.add(group);
         if (isWhole) this.#keepUnits(wait, units, search);
@@ -259,7 +261,10 @@ export class Placing {
     return holdOf(state, run, known) !== null;
   }
 
-  /** Those that want less and came later would always be before it. Units are all that it lacks: else they would lie idle. */
+  /**
+   * Reserves units for a run, so that later runs needing fewer cannot starve it. Only if units are all it lacks, or
+   * they would sit idle.
+   */
   #keepUnits(wait: WaitRow, units: Units | null, search: Search): void {
     const { roster } = this.#options.picture;
     if (units === null || limitTooSmall(search.limits, units) !== undefined) return;
@@ -269,20 +274,20 @@ export class Placing {
     search.rateMs = Math.min(search.rateMs, inRateAtMs(limits, units, nowMs, attempts));
     if (found?.type !== 'placed') return;
     const isLate = areFree(limits, units);
-    // Nothing of a rate is kept for a run that waits for units: those who hold them may need the rate for a retry before they end.
+    // Reserve no rate for a run that waits for units: their holders may need the rate for a retry before they can end.
     const has = (wanted: Units) => (isLate ? isInRate(limits, wanted, nowMs, attempts) : areFree(limits, wanted));
-    // The run waits for nothing of limits that have enough: those units would lie idle too.
+    // Reserve only from the limits that fall short, or their units would sit idle too.
     const lacking = Object.fromEntries(Object.entries(units).filter(([name, count]) => !has({ [name]: count })));
     search.limits = isLate ? withBegun(limits, lacking, nowMs, attempts) : withTaken(limits, lacking);
     roster.keptUnits = [...roster.keptUnits, { units: lacking, attempts }];
   }
 
   /**
-   * The node that a target waits for; null: any that matches may have it.
-   * - What has not begun yet is a node's part of a run on all of them. While that takes no work, one that has come instead may
-   *   have it.
-   * - What has begun is tried again where it was. Where that node drains or has gone, a run on all nodes waits for it a while, since
-   *   the others have a part of their own; any other run goes on elsewhere.
+   * Returns the node that a target is waiting for, or null if any matching node will do.
+   *
+   * An unstarted target of an all-nodes run may move to a replacement node while its own takes no work. A started
+   * target is retried on the same node. If that node is draining or gone, an all-nodes run waits a while for it, since
+   * the other nodes have their own targets; any other run moves elsewhere.
    */
   #nodeOf({ run, node, tries, fromMs }: WaitRow, nowMs: number): string | null {
     const { state, picture } = this.#options;
@@ -299,7 +304,6 @@ export class Placing {
     return mayReturn && isOnAll(job, state.meta.settings.defaultTargets) ? node : null;
   }
 
-  /** Waits of one group find a place, or none, together. */
   #groupOf(wait: WaitRow, node: string | null): Group {
     const { run, ordinal, tries, avoid } = wait;
     const job = this.#kindOf(wait);
@@ -307,11 +311,11 @@ export class Placing {
     if (node !== null) return `${job} node ${node}`;
     if (avoid !== undefined) return `${run} target ${ordinal}`;
     if (!this.#spread.hasSeveral(run)) return `${job} any`;
-    // A node on which this target was tried is taken for the others only.
+    // A node on which this target was tried is excluded only for the other targets.
     return tries > 0 ? `${run} target ${ordinal}` : `${run} any`;
   }
 
-  /** Runs of one kind go to the same nodes: those of a job, whatever their payloads are. */
+  /** Returns a key shared by runs that need the same nodes: a job's runs, unless they override the placement. */
   #kindOf(wait: WaitRow): string {
     const known = this.#kinds.get(wait);
     if (known !== undefined) return known;
@@ -323,7 +327,7 @@ export class Placing {
     return kind;
   }
 
-  /** Undefined: the job is gone, or the next look will tell. */
+  /** Returns undefined if the job is gone, or if the answer must wait for the next pass. */
   #find({ run, ordinal, avoid }: WaitRow, node: string | null, nowMs: number): Placed | undefined {
     const { state, picture, random } = this.#options;
     const { roster } = picture;
@@ -337,12 +341,12 @@ export class Placing {
     if (node !== null) return roster.placeOne(job, node, random);
     const takenByOwn = this.#spread.taken(run, ordinal, nowMs);
     if (takenByOwn === null) return undefined;
-    // Runs of such a job go on side by side, each on nodes of its own (`left-out.ts`).
+    // Runs of such a job may overlap, but only on different nodes (`left-out.ts`).
     const isAlone = isApart(state, job);
     const taken = (other: string) => takenByOwn(other) || (isAlone && roster.isBusyBeside(run, other));
     const elsewhere =
       avoid === undefined ? null : roster.placeOne(job, null, random, (other) => other === avoid || taken(other));
-    // Where no other node matches, the one that has failed tries again.
+    // If no other node matches, retry on the node that failed.
     const isOnlyOne = elsewhere === null || elsewhere.type === 'no-target';
     const found = isOnlyOne ? roster.placeOne(job, null, random, taken) : elsewhere;
     if (found.type === 'placed') for (const target of found.targets) this.#spread.take(run, ordinal, target.node);

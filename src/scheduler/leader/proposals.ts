@@ -1,4 +1,4 @@
-/** The leader's commands on their way into the log. */
+/** Proposes the leader's commands to Raft. */
 import type { AskOutcome } from '../../actors/actor.ts';
 import type { RaftAnswer, RaftRequest } from '../../raft/raft-protocol.ts';
 import { type Command, encodeCommand } from '../state/command.ts';
@@ -9,7 +9,7 @@ type Settled = (outcome: AskOutcome<RaftAnswer>) => void;
 
 const PROPOSE_MS = 5_000;
 
-/** No client on a follower waits for these. */
+/** Commands that no client on a follower waits for, so their commit need not be announced promptly. */
 const QUIET: ReadonlySet<Command['type']> = new Set<Command['type']>([
   'fire',
   'start-children',
@@ -31,7 +31,7 @@ export class Proposals {
   readonly #leader: Pick<Leader, 'term' | 'askRaft'>;
   readonly #refused: () => void;
 
-  /** `refused`: raft has not appended a command, and may take it again soon. */
+  /** `refused` is called when Raft has not appended a command; a retry may succeed soon. */
   constructor(leader: Pick<Leader, 'term' | 'askRaft'>, refused: () => void) {
     this.#leader = leader;
     this.#refused = refused;

@@ -1,4 +1,4 @@
-/** What the leader counts and logs of what has happened. */
+/** The leader's metrics and log lines for state machine events. */
 import { stackOf } from '../../base/errors.ts';
 import { rateLimited } from '../../base/rate-limited.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
@@ -23,9 +23,9 @@ export interface ReportOptions {
 export class Report {
   readonly #options: ReportOptions;
   readonly #outcomes: OutcomeCounter;
-  /** Missed and skipped instants come in herds: a bounded number of lines a minute. */
+  /** Rate-limited, because missed and skipped times come in bursts. */
   readonly #noisy: Pick<Log, 'warn'>;
-  /** So does what a dead node leaves behind, which must not be drowned by the former. */
+  /** Rate-limited separately, so that those bursts cannot drown out lost executions. */
   readonly #losses: Pick<Log, 'warn'>;
   readonly #errors: Pick<Log, 'error'>;
 
@@ -35,7 +35,7 @@ export class Report {
     this.#noisy = rateLimited(log, clock, NOISY_LINES_PER_MINUTE);
     this.#losses = rateLimited(log, clock, NOISY_LINES_PER_MINUTE);
     this.#errors = rateLimited(log, clock, NOISY_LINES_PER_MINUTE, 'error');
-    // All at 0: of a series that begins with its first incident, Prometheus sees no increase.
+    // Initialise to 0 so that `increase()` sees the first occurrence.
     for (const outcome of EXECUTION_OUTCOMES) metrics.count('carillon_executions_total', { outcome }, 0);
     metrics.count('carillon_late_finishes_total', {}, 0);
     this.#outcomes = new OutcomeCounter(metrics, { fires: 'carillon_fires_total', runs: 'carillon_runs_total' });
@@ -69,7 +69,7 @@ export class Report {
   #logFire(event: Extract<StateEvent, { type: 'fired' }>): void {
     const { uid, outcome, reason, count, firstMs, isTrigger } = event;
     if (outcome === 'open') return;
-    // Somebody holds the child back, and need not be told with each success of its parent.
+    // An operator disabled or paused the child, and needs no warning for each parent run.
     const isWanted = isTrigger === true && (reason === 'disabled' || reason === 'paused');
     if (outcome === 'ran' || isWanted) return;
     this.#noisy.warn(`${outcome}: ${reason}`, {
@@ -88,7 +88,7 @@ export class Report {
   #logEnd({ run, job, state, reason }: Extract<StateEvent, { type: 'run-ended' }>): void {
     if (state === 'succeeded') return this.#options.log.debug('run succeeded', { job, run });
     if (state !== 'missed') return this.#options.log.info(`run ${state}`, { job, run });
-    // What a schedule or a parent wanted is told as its fire.
+    // Missed scheduled and child runs are logged through their fires.
     const cause = causeOfRun(run);
     if (isAskedFor(cause)) this.#noisy.warn(`missed: ${reason}`, { job, run });
   }

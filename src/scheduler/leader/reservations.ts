@@ -1,6 +1,6 @@
 /**
- * What is on its way through the log: slots taken by proposals that are not applied yet, by what they are about (a
- * job's uid, a wait's key, a request's scope). While something is held it is not proposed again.
+ * Slots reserved by proposals that are not yet applied, keyed by job uid, wait key or request scope. A reserved key is
+ * not proposed again.
  */
 import type { Target } from '../state/command.ts';
 import type { Roster } from './roster.ts';
@@ -17,7 +17,7 @@ export class Reservations {
     return this.#held.has(about);
   }
 
-  /** When it was held, monotonic; -Infinity if it is not. */
+  /** Returns the monotonic time of the reservation, or -Infinity if there is none. */
   sinceMs(about: string): number {
     return this.#held.get(about)?.sinceMs ?? Number.NEGATIVE_INFINITY;
   }
@@ -35,7 +35,7 @@ export class Reservations {
     this.#roster.release(held.targets);
   }
 
-  /** Bounds what it costs where nobody gives something back: its job would never fire again. */
+  /** A safety net for leaked reservations, which would keep a job from ever firing again. */
   releaseOlderThan(sinceMs: number): void {
     for (const [about, held] of this.#held) if (held.sinceMs < sinceMs) this.release(about);
   }

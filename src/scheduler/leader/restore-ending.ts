@@ -1,6 +1,6 @@
 /**
- * Ends what was open in a backup, once all its rows are here: nobody knows what has become of it. Attempts are lost and waits are
- * missed, both `restored`, and nothing of it is tried again. Then the cluster may begin.
+ * Finishes a restore by ending the backup's active runs, whose real outcome is unknown. Attempts are lost and waits are
+ * missed, both with the reason `restored`, and none is retried. Then the cluster resumes.
  */
 
 import type { AskOutcome } from '../../actors/actor.ts';
@@ -17,9 +17,9 @@ import { isAppended } from './calls.ts';
 import type { Leader } from './leader.ts';
 import { scanAll } from './sweep.ts';
 
-/** What was proposed last is applied by then, mostly; what is ended twice is ended once. */
+/** The last proposals are usually applied by then; ending something twice is harmless. */
 const AGAIN_MS = 50;
-/** So long nodes have to bring results. In a recovered cluster its server, which could commit none since the others were lost, has some. */
+/** Time for nodes to deliver results. A recovered server may hold some that it could not commit without a quorum. */
 const HEARD_MS = 2_000;
 
 export class RestoreEnding {
@@ -33,7 +33,7 @@ export class RestoreEnding {
     this.#leader = leader;
   }
 
-  /** This server leads from now on, or no longer. */
+  /** Resets on a leadership change. */
   restart(): void {
     this.#isBusy = false;
     this.#hasHeard = false;
@@ -60,7 +60,7 @@ export class RestoreEnding {
       ],
       ({ key, row }) => {
         if (row.type === 'open') open.push(key.slice('open/'.length));
-        // Those of a job that was being deleted go with the rest of its rows.
+        // A deleted job's waits are removed by its purge.
         else if (row.type === 'wait' && jobRow(this.#state, partsOfRun(row.run)[0]) !== undefined)
           waits.push({ run: row.run, ordinal: row.ordinal });
       },
@@ -88,7 +88,7 @@ export class RestoreEnding {
     return commands.length > 0 ? commands : [{ type: 'end-restore', nowMs }];
   }
 
-  /** One after another, since there may be more than the log takes at once. */
+  /** Proposes the commands one at a time, since there may be more than the log accepts at once. */
   #propose([first, ...rest]: readonly Command[]): void {
     const again = () => {
       this.#isBusy = false;

@@ -1,6 +1,6 @@
 /**
- * The leader's picture of who can take work: registered nodes, which of them live, and how many of their slots are
- * free. A slot is taken from the moment it is proposed, so that two commands in flight never count on the same one.
+ * The leader's view of node capacity: registered nodes, their liveness and their free slots. A slot counts as taken
+ * from the moment it is proposed, so two in-flight commands never use the same one.
  */
 
 import type { Random } from '../../base/random.ts';
@@ -20,20 +20,23 @@ import { hasUnits, type SharedLimit, type Units, withBegun } from '../../jobs/sh
 import type { Target } from '../state/command.ts';
 import type { NodeRow } from '../state/rows.ts';
 
-/** Is what placement looks at: with thousands of nodes a view of each for each run would take longer than the choice. */
+/**
+ * Implements `PlacementNode` directly: with thousands of nodes, building views for each run would cost more than the
+ * placement.
+ */
 class Place implements PlacementNode {
   readonly row: NodeRow;
   readonly tags: Tags;
   isLive: boolean;
   isAwaited: boolean;
   isFull = false;
-  /** Executions assigned and not finished, by committed entries. */
+  /** Committed executions that have not finished. */
   readonly open: Set<string>;
-  /** In commands that are proposed and not applied. */
+  /** Slots in proposals that are not yet applied. */
   reserved: number;
-  /** Executions of deleted jobs that may still run there. */
+  /** Executions of deleted jobs that may still be running. */
   readonly orphans: Set<string>;
-  /** At most so many of them do, as the node says. */
+  /** Upper bound on running orphans, from the node's own report. */
   orphansMax: number;
 
   constructor(
@@ -63,7 +66,7 @@ class Place implements PlacementNode {
     return this.row.slots;
   }
 
-  /** Once it is heard: it is there, and no operator has drained it. */
+  /** The session is open and the node is not drained. */
   get mayWork(): boolean {
     return this.row.isOpen && this.row.isDrained !== true;
   }
@@ -78,12 +81,12 @@ export type Placed =
   | { readonly type: 'placed'; readonly targets: readonly Target[] }
   | { readonly type: 'no-target' | 'no-slot' | 'too-many' };
 
-/** Looked at in one turn: some 10 ms, since ticks and heartbeats of raft wait meanwhile. */
+/** Nodes examined per turn: about 10 ms, during which Raft's ticks and heartbeats wait. */
 const NODES_PER_TURN = 100_000;
-/** Fewer characters of an id may mean several nodes. */
+/** Minimum length of an id prefix; a shorter one may be ambiguous. */
 const ID_START = 8;
 
-/** Of shared limits, for a run on so many nodes that has waited longer than others. */
+/** Shared-limit units reserved for a long-waiting run, and its number of attempts. */
 interface KeptUnits {
   readonly units: Units;
   readonly attempts: number;
@@ -91,15 +94,15 @@ interface KeptUnits {
 
 export class Roster {
   readonly #places = new Map<string, Place>();
-  /** False until the first sweep of a new leader has read the registry: until then nodes may be missing here. */
+  /** False until a new leader's first sweep has loaded the registry; nodes may be missing until then. */
   #isRead = true;
-  /** Units of shared limits that come free for runs which have waited for them. */
+  /** Shared-limit units reserved for runs that have waited for them. */
   keptUnits: readonly KeptUnits[] = [];
 
-  /** Takes over what the registry says; what was open and reserved on the node stays. */
+  /** Adds or updates a node from its row, keeping its open executions and reservations. */
   register(row: NodeRow): void {
     const known = this.#places.get(row.node);
-    // A new session is proof of life; in an old one the node must be heard of.
+    // A new session proves that the node is alive; an existing one needs a heartbeat.
     const isHeard = known !== undefined && (known.isLive || known.row.session !== row.session);
     const place = new Place(row, { isLive: isHeard, isAwaited: !isHeard }, known);
     place.isLive &&= place.mayWork;
@@ -107,7 +110,7 @@ export class Roster {
     this.#places.set(row.node, place);
   }
 
-  /** The registry has been read, and these were not heard of since. */
+  /** Adds the nodes that the first sweep read and no event has updated since. */
   takeIn(found: readonly NodeRow[]): void {
     this.#isRead = true;
     for (const row of found) this.register(row);
@@ -118,8 +121,9 @@ export class Roster {
   }
 
   /**
-   * `isLive`: it was heard lately, and takes work. `isAwaited`: this leader is too new to have heard it. `isFull`: it would take
-   * work, had it more room on its disk. True: the first two have changed.
+   * Updates a node's liveness, and returns true if `isLive` or `isAwaited` changed. `isLive`: it was heard recently and
+   * takes work. `isAwaited`: this leader is too new to have heard it. `isFull`: only low disk space keeps it from
+   * taking work.
    */
   setLive(node: string, isLive: boolean, { isAwaited = false, isFull = false } = {}): boolean {
     const place = this.#places.get(node);
@@ -139,7 +143,7 @@ export class Roster {
     this.#places.get(node)?.open.delete(execution);
   }
 
-  /** The job is deleted: what runs of it goes on and holds its slot, and soon no row says so. */
+  /** Keeps counting the slots of a deleted job's executions, whose rows are about to be purged. */
   orphan(uid: string): void {
     for (const place of this.#places.values()) {
       for (const execution of place.open) {
@@ -155,7 +159,10 @@ export class Roster {
     for (const place of this.#places.values()) place.orphans.delete(execution);
   }
 
-  /** How many executions a node says that it holds: an orphan whose order got lost is not among them. */
+  /**
+   * Bounds the orphans by the number of executions that the node reports, since an orphan's order may never have
+   * arrived.
+   */
   hearHeld(node: string, boot: number, held: number): void {
     const place = this.#places.get(node);
     if (place?.row.boot !== boot) return;
@@ -163,7 +170,7 @@ export class Roster {
     if (held === 0) place.orphans.clear();
   }
 
-  /** Whether a new run of the job may take units of shared limits, or would take them from one that has waited for longer. */
+  /** Whether a new run can acquire its units without taking those reserved for older runs. */
   hasUnitsLeft(limits: readonly SharedLimit[], { limits: wanted }: JobOfRun, nowMs: number, targets: number): boolean {
     const left = this.keptUnits.reduce<readonly SharedLimit[]>(
       (rest, kept) => withBegun(rest, kept.units, nowMs, kept.attempts),
@@ -196,10 +203,7 @@ export class Roster {
     return { type: 'placed', targets: placement.nodes.map((node) => this.#target(node)) };
   }
 
-  /**
-   * Chooses one node for a target that is tried again: the one that must, or any that matches the job's tags and is not
-   * taken.
-   */
+  /** Chooses a node for one retried target: the pinned `node`, or any matching node that is not taken. */
   placeOne(job: JobOfRun, node: string | null, random: Random, isTaken = (_: string) => false): Placed {
     const tags = parseTags(job.tags);
     if (tags.type === 'fault' || !this.#isRead) return { type: 'no-target' };
@@ -213,14 +217,14 @@ export class Roster {
     return { type: 'placed', targets: placement.nodes.map((chosen) => this.#target(chosen)) };
   }
 
-  /** Names of the nodes that match a job, and take no work since their disks are nearly full. */
+  /** Returns the names of matching nodes that take no work because their disks are nearly full. */
   fullFor(job: JobOfRun): readonly string[] {
     return [...this.#places.values()]
       .filter(({ isFull, row }) => isFull && isMeant(row, job) && isCandidate(row, job))
       .map(({ name }) => name);
   }
 
-  /** Names of the nodes that match a job, and take no work since an operator has drained them. */
+  /** Returns the names of matching nodes that are drained. */
   drainedFor(job: JobOfRun): readonly string[] {
     return this.rows
       .filter((row) => row.isDrained && row.isOpen && isMeant(row, job) && isCandidate(row, job))
@@ -228,7 +232,10 @@ export class Roster {
       .sort();
   }
 
-  /** `saysExecutor`: false where not all servers know `incapable`. */
+  /**
+   * Counts matching nodes by why they cannot take the job. Pass `saysExecutor: false` unless all servers support
+   * `incapable`.
+   */
   lackFor(job: JobOfRun, saysExecutor = true): Lack {
     const tags = parseTags(job.tags);
     const conditions = tags.type === 'tags' ? tags.conditions : {};
@@ -245,7 +252,7 @@ export class Roster {
     return saysExecutor && incapable > 0 ? { ...lack, incapable } : lack;
   }
 
-  /** By its name, or by the first characters of its id as logs show it. Of two with one name, the one that is there. */
+  /** Finds a node by name or id prefix. If several share the name, prefers one with an open session. */
   find(name: string): NodeRow | undefined {
     const named = this.rows.filter((row) => row.name === name);
     if (named.length > 0) return named.find(({ isOpen }) => isOpen) ?? named[0];
@@ -253,19 +260,19 @@ export class Roster {
     return second === undefined ? first : undefined;
   }
 
-  /** Whether it takes work, as far as is known, once it has a slot free. */
+  /** Whether the node is believed to take work once it has a free slot. */
   takesWork(node: string): boolean {
     const place = this.#places.get(node);
     return place !== undefined && (place.isLive || place.isAwaited);
   }
 
-  /** It was not heard lately, so it may be dead, and its executions with it. */
+  /** Whether the node has not been heard recently, so that it and its executions may be dead. */
   isSilent(node: string): boolean {
     const place = this.#places.get(node);
     return place === undefined || !(place.isLive || place.isFull || place.row.isDrained === true);
   }
 
-  /** Whether another run of the same job has an execution there. */
+  /** Whether another run of the same job has an execution on the node. */
   isBusyBeside(run: string, node: string): boolean {
     const [uid] = partsOfRun(run);
     for (const execution of this.#places.get(node)?.open ?? [])
@@ -273,30 +280,30 @@ export class Roster {
     return false;
   }
 
-  /** As the registry has it; undefined for one that is forgotten. */
+  /** Returns undefined for a forgotten node. */
   row(node: string): NodeRow | undefined {
     return this.#places.get(node)?.row;
   }
 
-  /** Each looks at all nodes: with thousands of them a turn has time for few. */
+  /** Each placement examines all nodes, so a turn allows few in a large cluster. */
   get placementsPerTurn(): number {
     return Math.ceil(NODES_PER_TURN / Math.max(1, this.#places.size));
   }
 
-  /** Of all live nodes: none free, nothing to place. */
+  /** Total free slots on live nodes. */
   get freeSlots(): number {
     let free = 0;
     for (const place of this.#places.values()) if (place.isLive) free += place.freeSlots;
     return free;
   }
 
-  /** No node takes work, and none is expected to be heard at any moment. */
+  /** No node takes work, and none is still awaited. */
   get isDeserted(): boolean {
     for (const place of this.#places.values()) if (place.isLive || place.isAwaited) return false;
     return true;
   }
 
-  /** Those of each node that is there and has slots. */
+  /** The tags of each node with an open session and slots. */
   get tagsPresent(): readonly { readonly tags: Tags }[] {
     return [...this.#places.values()].filter(({ row, slots }) => row.isOpen && slots > 0);
   }
@@ -305,7 +312,7 @@ export class Roster {
     return [...this.#places.values()].map((place) => place.row);
   }
 
-  /** A new leader knows nobody until it has read the registry. */
+  /** Forgets all nodes until a new leader has loaded the registry. */
   clear(): void {
     this.#places.clear();
     this.keptUnits = [];

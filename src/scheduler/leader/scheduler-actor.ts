@@ -1,10 +1,10 @@
 /**
- * The leader: the one picture of the rows, the one sweep, and the only way from here into the log. What is due is fired, what
- * waits is placed, what waited too long is given up, what clients want is completed, and the dispatcher moves orders to the nodes
- * and results back. All of it only proposes; the state decides. On a follower nothing happens here.
+ * The scheduler actor, active only on the leader. It owns the cache and its sweep, and makes all proposals: it fires
+ * due jobs, assigns and expires waits, builds client commands, and hosts the dispatcher. It only proposes; `apply`
+ * decides.
  *
- *   due index ──look──► fire ─────┐
- *   waiting ────look──► assign    ├─► raft ─► apply ─► events ─► picture, dispatcher ─► nodes
+ *   due index ──poll──► fire ─────┐
+ *   waits ──────poll──► assign    ├─► raft ─► apply ─► events ─► cache, dispatcher ─► nodes
  *   clients ──complete► put …     │
  *   nodes ──from-node─► finish …  ┘
  */
@@ -46,37 +46,37 @@ export interface SchedulerOptions<Word> {
   readonly schedules: Schedules;
   readonly raft: ActorRef<RaftRequest, RaftAnswer>;
   readonly time: ClusterTime;
-  /** Of this server. */
+  /** This server's messenger. */
   readonly messenger: MessengerRef;
   readonly dispatcher: (
     leader: Leader,
     surroundings: Pick<ActorContext<unknown>, 'clock' | 'log'>,
   ) => Dispatching<Word>;
-  /** For so long a node may be silent and live: a new leader gives up no run before. */
+  /** How long a live node may be silent. A new leader expires no wait before this time has passed. */
   readonly downMs: number;
   /** Written at genesis. */
   readonly genesis: { readonly cluster: string; readonly settings: ClusterSettings };
   readonly pace?: Pace;
 }
 
-/** How often the leader looks though it has heard of nothing new. */
+/** Polling intervals, which apply even without events. */
 export interface Pace {
-  /** At its rows: for what falls due next, and for what events have missed. */
+  /** Interval between sweeps, which load the jobs due next and catch what events missed. */
   readonly sweepMs: number;
-  /** At what is due or waits: a clock may be set while a timer runs, so no timer runs for longer. */
+  /** Maximum interval between scheduling passes, since the wall clock may be adjusted while a timer runs. */
   readonly lookMs: number;
 }
 
 const PACE: Pace = { sweepMs: 5_000, lookMs: 500 };
-/** A new leader tells a client that no node fits only after it had time to hear them. */
+/** A new leader waits this long for heartbeats before telling a client that no node matches. */
 const SETTLE_MS = 1_500;
-/** Of nodes that are heard together the last waits so long at most. */
+/** Coalescing delay for passes requested by `lookSoon`. */
 const PAUSE_MS = 20;
-/** What raft has refused is tried again so soon. */
+/** Retry delay after Raft rejects a proposal. */
 const REFUSED_MS = 50;
-/** A new leader that does not know the time yet looks again so soon. */
+/** Retry delay while a new leader does not know the cluster time. */
 const TIME_UNKNOWN_MS = 50;
-/** Nothing is due then, so the look comes with a tick of raft. */
+/** Timer slack for an idle pass, so that it can coincide with a Raft tick. */
 const LOOK_LOOSE_MS = 60;
 
 export function createSchedulerActor<Word>(
@@ -103,7 +103,7 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
   #isLeading = false;
   term = 0;
   sinceMs = 0;
-  /** Raised with each change of leadership: what belongs to an older one is void. */
+  /** Incremented on each leadership change, to invalidate older callbacks. */
   #epoch = 0;
   #leadingSinceMs = 0;
   #timer: Timer | null = null;
@@ -221,13 +221,13 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
       else if (event.type === 'purge-left') this.#purge(event.uid);
       else if (event.type === 'quarantine-ended') this.#reloadWaits(event.uid);
       else if (event.type === 'restore-complete') this.#restoring.look();
-      // All that it knows is of a cluster without jobs.
+      // Reload everything: the cache describes the empty cluster before the restore.
       else if (event.type === 'restored') return this.#lead({ type: 'leading', isLeading: true, term: this.term });
       this.#report.hear(event);
       this.#courier.hear(event);
       this.#dispatcher.hear(event);
     }
-    // At once: a slot that came free goes to those who wait, ahead of the next call.
+    // Run a pass immediately, so that freed slots go to waiting runs before the next request.
     this.#look();
   }
 
@@ -235,7 +235,7 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
     this.propose({ type: 'purge', nowMs: this.nowMs, uid });
   }
 
-  /** The picture drops the waits of a quarantined job when `apply` passes them over. */
+  /** Reloads a released job's waits, which the cache dropped during its quarantine. */
   #reloadWaits(uid: string): void {
     const { state } = this.#options;
     const found: string[] = [];
@@ -279,13 +279,13 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
     this.#startChildren();
     const { nowMs } = this;
     this.#later.look(nowMs);
-    // First: what has waited until now must not keep its job from firing.
+    // Expire first, so that an overdue wait cannot block its job's next fire.
     this.#expireWaiting(nowMs);
     this.#fillSlots(nowMs);
     this.#lookNext(nowMs);
   }
 
-  /** One entry at a time, so that clients and other jobs have their turns in between. */
+  /** Proposes one entry at a time, so that clients and other jobs can interleave. */
   #startChildren(): void {
     const { reservations } = this.picture;
     if (triggersLeft(this.#options.state) === 0 || reservations.has('start-children')) return;
@@ -295,11 +295,11 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
     );
   }
 
-  /** First for those who wait, who came earlier than what falls due now. */
+  /** Waiting runs go first, since they are older than jobs that are due now. */
   #fillSlots(nowMs: number): void {
     const leftForDue = this.#placeWaiting(nowMs);
     this.#fireDue(nowMs);
-    // It may have needed fewer.
+    // The due jobs may not have used all the slots left for them.
     if (leftForDue > 0 && this.picture.roster.freeSlots > 0) this.#placeWaiting(nowMs);
   }
 
@@ -310,7 +310,7 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
     }
   }
 
-  /** Answers with the number of free slots that are left to what is due. */
+  /** Returns the number of free slots left for due jobs. */
   #placeWaiting(nowMs: number): number {
     const isAnyDue = this.#firing.wantsSlots(nowMs) && !this.#dispatcher.isLeftToNext;
     const { items, againMs, leftForDue } = this.#placing.place(nowMs, this.#context.clock.monotonic(), isAnyDue);
@@ -376,9 +376,9 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
 
   #swept(isFirst: boolean, error: Error | null, found: Found): void {
     if (error !== null) throw new CodedError('storage-failed', `the state could not be read: ${error.message}`);
-    // Only now: one sweep at a time.
+    // Schedule the next sweep only now, so that sweeps never overlap.
     this.after(this.#pace.sweepMs, () => this.#sweep(false));
-    // What it has found are rows of a backup, and not all of them.
+    // During a restore the sweep has seen only part of the backup.
     if (isHeld(this.#options.state)) return this.#restoring.look();
     this.picture.take(found);
     this.picture.reservations.releaseOlderThan(this.#context.clock.monotonic() - this.#pace.sweepMs);
@@ -392,13 +392,13 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
   #lookNext(nowMs: number): void {
     const { waiting } = this.picture;
     const nextMs = Math.min(this.#firing.nextMs, this.#later.nextMs);
-    // The next event or sweep may bring something.
+    // Nothing is pending, so wait for the next event or sweep.
     if (nextMs === Number.POSITIVE_INFINITY && waiting.size === 0 && this.#options.state.meta.cluster !== '') return;
     const dueMs = this.#dispatcher.isLeftToNext ? Number.POSITIVE_INFINITY : nextMs;
     this.#wake(Math.min(dueMs, waiting.nextMs, nowMs + this.#pace.lookMs));
   }
 
-  /** One timer: the earliest wish counts, though not before raft may take again what it has refused. */
+  /** Sets the single timer to the earliest requested time, but not before the retry delay of a rejected proposal. */
   #wake(wishedMs: number): void {
     const atMs = Math.max(wishedMs, this.#refusedUntilMs);
     if (this.#timerAtMs <= atMs) return;

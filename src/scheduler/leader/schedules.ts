@@ -1,4 +1,7 @@
-/** Opens what is stored of how jobs read their schedules, and says how one that is put now does. Nothing else looks into a `Reading`. */
+/**
+ * Compiles jobs' stored schedule settings, and creates them for jobs being saved. No other module interprets those
+ * settings.
+ */
 
 import { isSameJson } from '../../base/same-json.ts';
 import { type Calendar, readCalendar } from '../../jobs/calendar.ts';
@@ -19,15 +22,15 @@ import type { RowSource } from '../state/reader.ts';
 import { keys } from '../state/row-keys.ts';
 import type { GenerationRow, JobRow } from '../state/rows.ts';
 
-/** Different texts, and versions of calendars, kept compiled; beyond, the oldest is compiled again when needed. */
+/** Cache size for compiled schedules and calendar versions; the oldest entry is evicted first. */
 const COMPILED_MAX = 50_000;
 
-/** How a job is put, or would be. */
+/** The context in which a job is saved or previewed. */
 export interface Origin {
   readonly nowMs: number;
-  /** It stays for the life of a uid; null or undefined: of a new job. */
+  /** Fixed for the lifetime of a uid; null or undefined for a new job. */
   readonly anchorMs: number | null | undefined;
-  /** Of the cluster. */
+  /** The cluster's default time zone. */
   readonly defaultZone: string;
   /** The job that is replaced, if its moved times are to be kept (`pinned-days.ts`). */
   readonly before?: Pick<Reading, 'exceptions'> | undefined;
@@ -38,7 +41,7 @@ export class Schedules {
   readonly #compiled = new Map<string, Schedule>();
   readonly #calendars = new Map<string, Calendar>();
   readonly zones: Zones;
-  /** Has the calendars. */
+  /** The source of calendars. */
   readonly #rows: Pick<RowSource, 'get'>;
 
   constructor(zones: Zones, rows: Pick<RowSource, 'get'> = { get: () => undefined }) {
@@ -46,7 +49,7 @@ export class Schedules {
     this.#rows = rows;
   }
 
-  /** Of a job that passed the doors. A text that this version cannot read never fires. */
+  /** Compiles a validated job's schedule. A schedule that this build cannot parse never fires. */
   of(job: Timed['job']): Schedule {
     if (!startsBy(job).isScheduled) return MANUAL;
     return kept(this.#compiled, keyOf(job), () => {
@@ -55,7 +58,7 @@ export class Schedules {
     });
   }
 
-  /** As it is stored with the job that is put. */
+  /** Returns the schedule settings to store with a job being saved. */
   readingOf(job: Job, { nowMs, anchorMs, defaultZone, before }: Origin): Reading {
     const names = calendarsOf(job);
     const own: Exceptions = {
@@ -91,19 +94,19 @@ export class Schedules {
     };
   }
 
-  /** The times of a job that may not be stored, from now on or from another time. */
+  /** Returns the scheduled times of a possibly unsaved job, starting at `fromMs`. */
   preview(job: Job, origin: Origin, fromMs = origin.nowMs): FireSource {
     return this.sourceOf({ job, ...this.readingOf(job, origin) }, fromMs);
   }
 
-  /** As one of its generations named its times. */
+  /** Returns the schedule as it was in the given generation. */
   timesOf(source: Pick<RowSource, 'get'>, row: JobRow, generation: number): NamedTimes {
     const old = source.get<GenerationRow>(keys.generation(row.uid, generation));
     if (old === undefined) return this.sourceOf(row, 0);
     return this.sourceOf({ ...old, job: { ...row.job, schedule: old.schedule, ...NO_PARENTS } }, 0);
   }
 
-  /** Whether a job must not run now. */
+  /** Whether the job is in a blackout at `nowMs`. */
   isBlackout({ job, zone }: Pick<JobRow, 'job' | 'zone'>, nowMs: number): boolean {
     if (job.blackout === null) return false;
     const versions = Object.entries(versionsNow(this.#rows, job.blackout));
@@ -111,12 +114,12 @@ export class Schedules {
     return closedAt({ calendars, zone: this.zones.table(zone) ?? UTC }, nowMs).isClosed;
   }
 
-  /** What a put refuses. */
+  /** Returns an error message if the job refers to a missing calendar. */
   lackOf(job: Job): string | undefined {
     return unknownCalendar(this.#rows, job);
   }
 
-  /** With the days that the job has once its calendars have moved them. */
+  /** Returns the schedule with its days moved by the job's calendars. */
   #moved({ job, exceptions }: Timed, moves: DayMoves): Schedule {
     const schedule = this.of(job);
     if ((moves.direction === null && moves.pins.length === 0) || schedule.type !== 'cron') return schedule;
@@ -159,7 +162,7 @@ export class Schedules {
 
 const MANUAL: Schedule = { type: 'manual' };
 
-/** `H` and `~` are other numbers for each job. */
+/** The cache key includes the name if the schedule uses `H` or `~`, which differ per job. */
 function keyOf({ name, schedule }: Timed['job']): string {
   return dependsOnName(schedule) ? `${name} ${schedule}` : schedule;
 }

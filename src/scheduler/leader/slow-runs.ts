@@ -1,6 +1,7 @@
 /**
- * Runs that take longer than they may (`notify.slower_than`), or much longer than usual: three times as long as the longest of the
- * job's last ten runs that succeeded, ten minutes and half of its time limit at least. With fewer than three such runs nothing is usual.
+ * Detects runs that exceed `notify.slower_than` or take much longer than usual. The usual limit is three times the
+ * longest of the last ten successful runs, but at least ten minutes and half the job's timeout. It requires three
+ * successful runs.
  */
 import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
 import type { Job } from '../../jobs/job.ts';
@@ -14,16 +15,16 @@ import type { StatusRow } from '../state/status-row.ts';
 import { isWanted } from '../state/told.ts';
 import type { Picture } from './picture.ts';
 
-/** Most attempts are over by then. */
+/** Younger attempts are ignored; most end before this. */
 const LOOKED_AT_MS = 4_000;
 const MINUTE_MS = 60_000;
 const USUAL_MS_MIN = 10 * MINUTE_MS;
 const USUAL_FACTOR = 3;
 const RUNS_MAX = 10;
 const RUNS_MIN = 3;
-/** Failed ones lie between them. */
+/** Maximum runs examined, since failures lie between the successes. */
 const LOOKS_MAX = 30;
-/** Runs whose rows one call reads: nothing else moves on this thread meanwhile. The rest has its turn with the next calls. */
+/** Maximum runs read per call, since reading blocks the thread. Later calls handle the rest. */
 const READ_MAX = 50;
 
 export interface SlowRun {
@@ -31,22 +32,22 @@ export interface SlowRun {
   readonly limitMs: number;
 }
 
-/** Once a run has taken so long, its rows are read again. */
+/** A cached limit. The run's rows are reread once it is exceeded. */
 interface Limit {
   readonly beganMs: number;
   readonly limitMs: number;
 }
 
-/** Nobody wants to be told, or was told already. */
+/** For runs without subscribers, or already reported. */
 const NEVER: Limit = { beganMs: 0, limitMs: Number.POSITIVE_INFINITY };
 
 export class SlowRuns {
-  /** By run, as long as it is open. */
+  /** By run id, while the run has an open execution. */
   #limits = new Map<string, Limit>();
   #wishes: MetaRow['wishes'];
 
   find(state: State, { open, roster }: Pick<Picture, 'open' | 'roster'>, nowMs: number): readonly SlowRun[] {
-    // Others may be wanted now.
+    // The subscriptions have changed, so other runs may matter now.
     if (this.#wishes !== state.meta.wishes) this.#limits.clear();
     this.#wishes = state.meta.wishes;
     const limits = new Map<string, Limit>();
@@ -96,7 +97,7 @@ function usualMs(state: State, uid: string, job: Job): number {
   return Math.ceil(usual / MINUTE_MS) * MINUTE_MS;
 }
 
-/** When it was first given to a node: rows of runs that go on know no start. */
+/** Returns the run's first assignment time, since start times are recorded only when an attempt finishes. */
 function beginOf(state: State, run: RunRow): number | undefined {
   return state.get<ExecutionRow>(keys.execution(...partsOfRun(run.id), 0, 1))?.assignedMs;
 }

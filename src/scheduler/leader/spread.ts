@@ -1,4 +1,4 @@
-/** Which nodes have a target of a run already: a run of several targets is on each node once, whatever is placed again. */
+/** Tracks which nodes already have a target of a run, so that retries never put two of its targets on one node. */
 import type { ExecutionState } from '../../jobs/execution.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { keys } from '../state/row-keys.ts';
@@ -7,12 +7,12 @@ import type { State } from '../state/state.ts';
 import type { Reservations } from './reservations.ts';
 
 interface Nodes {
-  /** Ordinals of their targets, by node. */
+  /** Target ordinal by node. */
   readonly taken: Map<string, number>;
   readonly untilMs: number;
 }
 
-/** Reading a run of thousands of targets is not for each slot that comes free. */
+/** Cache lifetime: a run with thousands of targets is too expensive to read for every freed slot. */
 const KNOWN_MS = 1_000;
 
 export class Spread {
@@ -25,14 +25,14 @@ export class Spread {
     this.#reservations = reservations;
   }
 
-  /** Whether the targets of a run must keep clear of one another. */
+  /** Whether the run has several targets, which need distinct nodes. */
   hasSeveral(run: string): boolean {
     return this.#targets(run) > 1;
   }
 
   /**
-   * Says of a node whether another target of the run has it. Null: another one is on its way through the log, and it is not
-   * known to which node.
+   * Returns a predicate for nodes used by the run's other targets, or null while another target's assignment is in
+   * flight.
    */
   taken(run: string, ordinal: number, nowMs: number): ((node: string) => boolean) | null {
     if (!this.hasSeveral(run)) return () => false;
@@ -43,7 +43,7 @@ export class Spread {
     return (node) => (taken.get(node) ?? ordinal) !== ordinal;
   }
 
-  /** One is being placed there. */
+  /** Records that a target is being assigned to a node. */
   take(run: string, ordinal: number, node: string): void {
     this.#known.get(run)?.taken.set(node, ordinal);
   }
@@ -58,10 +58,10 @@ export class Spread {
         const row = this.#state.get<ExecutionRow>(keys.execution(...partsOfRun(run), ordinal, attempt));
         if (row === undefined) break;
         last = row.state;
-        // A node that refused a target is as good as any other; one that was lost with it may have done the work.
+        // A node that refused a target stays available; one that lost it may have done the work.
         if (last !== 'refused') taken.set(row.node, ordinal);
       }
-      // What was refused may still wait for its node.
+      // A refused target may still be waiting for its node.
       const waiting = last === 'refused' ? this.#state.get<WaitRow>(keys.wait(run, ordinal)) : undefined;
       if (waiting !== undefined && waiting.node !== null) taken.set(waiting.node, ordinal);
     }

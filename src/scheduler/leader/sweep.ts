@@ -1,4 +1,4 @@
-/** What the leader reads from the rows: all that it acts on when it begins, and later what falls due next. */
+/** The rows that a sweep reads: everything that a new leader needs, and afterwards the jobs due next. */
 import { keys } from '../state/row-keys.ts';
 import type { NodeRow, OpenRow, StateRow, WaitRow } from '../state/rows.ts';
 import type { State } from '../state/state.ts';
@@ -8,7 +8,7 @@ export interface Found {
   readonly open: ReadonlyMap<string, OpenRow>;
   readonly waits: ReadonlyMap<string, WaitRow>;
   readonly due: readonly (readonly [string, number])[];
-  /** Deleted jobs of which rows are left. */
+  /** Jobs with rows left to purge. */
   readonly purges: readonly string[];
 }
 
@@ -16,14 +16,14 @@ type Range = readonly [from: string, to: string];
 
 const PAGE_ROWS = 1_000;
 
-/** Their numbers are bounded by nodes, slots and pending runs. */
+/** Ranges read only by the first sweep. Their size is bounded by nodes, slots and pending runs. */
 const FIRST: readonly Range[] = [
   ['node/', 'node0'],
   ['open/', 'open0'],
   ['wait/', 'wait0'],
 ];
 
-/** Due jobs up to the horizon only: there may be a million. */
+/** Reads due jobs only up to the horizon, since there may be a million. */
 export function scanFound(
   state: State,
   { isFirst, horizonMs }: { readonly isFirst: boolean; readonly horizonMs: number },

@@ -1,6 +1,6 @@
 /**
- * The leader's list of what waits for a place: a line for each priority, oldest first, retries from the end of their delay; and what
- * has waited too long.
+ * The leader's queues of runs and targets waiting for a slot: one FIFO queue per priority, which retries join after
+ * their backoff. Also tracks when waits expire.
  */
 
 import { causeOfRun, partsOfRun } from '../../jobs/ids.ts';
@@ -14,14 +14,14 @@ export class Waiting {
   readonly #waits = new Map<string, WaitRow>();
   readonly #starts = new Alarms();
   readonly #ends = new Alarms();
-  /** May be placed now: keys by priority, in the order in which they came or became ready. */
+  /** Keys of the waits that are ready, by priority, in arrival order. */
   readonly #lines = new Map<number, Set<string>>();
-  /** By line and job: the runs that stand in the line, oldest first, and those of jobs with priorities in their order. */
+  /** By job and priority: the queued runs in arrival order, and in priority order if any has a run priority. */
   readonly #ofJobs = new Map<string, Set<string>>();
   readonly #orders = new Map<string, JobOrder>();
-  /** Lines of which a part was put behind the rest: their runs keep the order that they have within their job. */
+  /** Queues that have been rotated. Runs must still keep their order within each job. */
   readonly #turned = new Set<number>();
-  /** What begins later is not ready yet. */
+  /** Waits that start after this time are not ready. */
   #nowMs = 0;
 
   get size(): number {
@@ -35,7 +35,7 @@ export class Waiting {
     if (isKnown && known.untilMs === wait.untilMs) return;
     this.#waits.set(key, wait);
     this.#ends.set(key, wait.untilMs);
-    // It keeps its place in the line.
+    // Only the deadline changed, so the wait keeps its position.
     if (isKnown) return;
     const isReady = wait.fromMs <= this.#nowMs;
     if (known !== undefined) this.#leave(key, known);
@@ -52,7 +52,7 @@ export class Waiting {
     this.#ends.set(key, null);
   }
 
-  /** Priorities of those that may be placed now, highest first. */
+  /** Returns the priorities that have ready waits, highest first. */
   priorities(nowMs: number): number[] {
     this.#nowMs = nowMs;
     for (const key of this.#starts.take(nowMs)) this.#enter(key, this.#get(key));
@@ -60,7 +60,7 @@ export class Waiting {
     return waiting.sort((left, right) => right - left);
   }
 
-  /** Oldest first. Where a job has priorities, the run that they choose takes the turn of its oldest. */
+  /** Yields waits oldest first. For a job with run priorities, its best-ranked run takes the turn of its oldest. */
   *line(priority: number): Iterable<WaitRow> {
     const hasOrders = this.#orders.size > 0 || this.#turned.has(priority);
     const turns = new Map<string, Iterator<WaitRow>>();
@@ -80,7 +80,7 @@ export class Waiting {
     for (const key of this.#ofJobs.get(job) ?? []) yield this.#get(key);
   }
 
-  /** The first so many of a priority give their turns to all others of it. */
+  /** Moves the first `count` waits of a priority to the back of the queue. */
   postpone(priority: number, count: number): void {
     const line = this.#lines.get(priority) ?? new Set();
     this.#turned.add(priority);
@@ -93,14 +93,14 @@ export class Waiting {
     }
   }
 
-  /** Those whose time is over, at most so many; they stay until an entry has ended them, and come again after a while. */
+  /** Returns up to `max` expired waits. They stay until an entry ends them, and are returned again at `againMs`. */
   expired(nowMs: number, max: number, againMs: number): WaitRow[] {
     const over = this.#ends.take(nowMs, max);
     for (const key of over) this.#ends.set(key, againMs);
     return over.map((key) => this.#get(key));
   }
 
-  /** When the list must be looked at next; infinite: when something changes. */
+  /** When the next wait starts or expires; infinite if there is none. */
   get nextMs(): number {
     return Math.min(this.#starts.nextMs, this.#ends.nextMs);
   }
@@ -113,7 +113,7 @@ export class Waiting {
     this.#lines.clear();
     this.#starts.clear();
     this.#ends.clear();
-    // Those that waited before this leader's time come in no order: their alarms put them into it.
+    // A new leader loads waits in key order; passing them through the start deadlines sorts them.
     this.#nowMs = 0;
   }
 
@@ -155,12 +155,12 @@ export class Waiting {
   }
 }
 
-/** Runs of one job in one line have an order among themselves. */
+/** Returns the key of the runs that are ordered together: those of one job in one queue. */
 function orderOf({ run }: WaitRow): string {
   return `${partsOfRun(run)[0]} ${priorityOf(run)}`;
 }
 
-/** Of what caused a run. */
+/** Queue priority by run cause. */
 const PRIORITIES: Readonly<Record<Cause, number>> = {
   [CAUSE.hand]: 6,
   [CAUSE.schedule]: 5,
@@ -176,24 +176,25 @@ export function priorityOf(run: string): number {
 }
 
 /**
- * Whose turn it is when a slot comes free and several runs wait. A run has a priority from 0 to 9 by what caused it, which its id
- * says: who waits for a result comes before what only has to be done at some time.
+ * Weighted turns among priorities when a slot frees up. A run's priority (0 to 9) follows from its cause, which is part
+ * of its id, and favours runs that someone is waiting for.
  *
- * Four times in a row the highest priority gets a place, then one below it does. Those below share their turns in the same way:
+ * The highest priority gets four slots in a row, then a lower one gets a slot. The lower ones share their turns in the
+ * same way:
  *
  *   6 6 6 6 5   6 6 6 6 5   6 6 6 6 5   6 6 6 6 5   6 6 6 6 1
  */
 export class Turns {
-  /** By priority: how often in a row it was preferred to those below it. */
+  /** By priority: how many times in a row it was preferred to lower ones. */
   readonly #preferred = new Map<number, number>();
 
-  /** `waiting`: the priorities that want a place, highest first. */
+  /** `waiting` lists the priorities that want a slot, highest first. */
   next(waiting: readonly number[]): number | undefined {
     const own = waiting.find((priority) => (this.#preferred.get(priority) ?? 0) < IN_A_ROW);
     return own ?? waiting.at(-1);
   }
 
-  /** A run of this priority got a place that others might have had. */
+  /** Records that a run of this priority got a slot. */
   took(priority: number, waiting: readonly number[]): void {
     for (const higher of waiting) if (higher > priority) this.#preferred.delete(higher);
     const hasLower = waiting.some((other) => other < priority);

@@ -1,11 +1,12 @@
 /**
- * New zone data at work, and new calendars. Next times are stored, and those that were planned by older data may have moved since: a
- * leader with newer data looks through all jobs once, a page at a time, and plans anew those whose next time is another one now, or
- * that name a calendar which has changed. The state notes the data of the leader that planned last, and the last change of a calendar.
+ * Replans jobs after time zone data or calendars change, since stored next times may have moved. A leader with newer
+ * data scans all jobs once, page by page, and replans those whose next time differs or whose calendar has changed. The
+ * state records the data version and the calendar change that were planned last.
  *
- *   page ──► some have moved ──► renew-zones ──► the same page ──► … none has ──► next page ──► … the last: note the version
+ *   page ──► some moved ──► renew-zones ──► same page ──► … none moved ──► next page ──► … last: record the version
  *
- * A leader with older data moves nothing back. It notes its version, so that the next one with newer data looks again.
+ * A leader with older data replans nothing. It records its version, so that the next leader with newer data scans
+ * again.
  */
 import { CodedError } from '../../base/errors.ts';
 import type { Log } from '../../base/telemetry.ts';
@@ -31,12 +32,12 @@ export interface ZoneRenewalOptions {
   readonly log: Log;
 }
 
-/** Read in some 5 ms. With the pause a million jobs take two minutes, and a fifth of a processor. */
+/** A page takes about 5 ms. With the pause, a million jobs take two minutes and a fifth of a core. */
 const PAGE_JOBS = 250;
 const PAUSE_MS = 25;
-/** What was proposed for a page is applied by then. */
+/** Time for a page's proposals to be applied. */
 const APPLIED_MS = 250;
-/** Jobs that are far behind fire first, and are planned by the new data then. */
+/** Maximum retries per page. Jobs that are far behind fire first, and are planned with the new data then. */
 const LOOKS_MAX = 20;
 
 interface Planned {
@@ -52,26 +53,29 @@ interface Page {
 export class ZoneRenewal {
   readonly #options: ZoneRenewalOptions;
   #isAtWork = false;
-  /** Else only calendars have changed. */
+  /** False if only calendars have changed. */
   #hasNewZones = false;
-  /** Index of their last change when the work began. Undefined: there is none, or some jobs still go by earlier versions. */
+  /**
+   * The calendar change number when the scan started. Undefined if there is none, or if some jobs could not be
+   * replanned.
+   */
   #calendars: number | undefined;
   #moved = 0;
-  /** For the log. */
+  /** An example for the log line. */
   #example = '';
-  /** Those of the present page that are among `#moved`. */
+  /** Jobs on the current page that are already counted in `#moved`. */
   readonly #counted = new Set<string>();
 
   constructor(options: ZoneRenewalOptions) {
     this.#options = options;
   }
 
-  /** This server leads from now on, or no longer. */
+  /** Resets on a leadership change. */
   restart(): void {
     this.#isAtWork = false;
   }
 
-  /** With each sweep of the leader. */
+  /** Called after each sweep. */
   look(): void {
     const { state, schedules, log } = this.#options;
     const { version } = schedules.zones;
@@ -97,7 +101,7 @@ export class ZoneRenewal {
     const { state, schedules, leader } = this.#options;
     if (looks === 0) this.#counted.clear();
     let take = (): void => {};
-    // A turn of this leadership: it is dropped if another one has begun by the end of the read.
+    // The callback is dropped if leadership changes during the read.
     const inTurn = leader.inTurn(() => take());
     readPage(state, schedules, from, (error, page) => {
       take = () => {
@@ -114,7 +118,7 @@ export class ZoneRenewal {
       const isPlannedAnew = isOutdated(state, row.exceptions);
       if (!isPlannedAnew && !this.#hasNewZones) return [];
       const source = undecided(schedules, row, status);
-      // The last time has run, and is still to come by the new data: a new generation would run it again.
+      // The last time has already run but lies in the future by the new data, so a new generation would run it again.
       if (source.cursorMs > leader.nowMs) {
         if (isPlannedAnew) this.#calendars = undefined;
         return [];
@@ -149,7 +153,7 @@ export class ZoneRenewal {
     if (this.#moved === 1) this.#example = `such as ${row.job.name}, which is due at ${after} and not at ${before}`;
   }
 
-  /** As many as fit an entry: the next look finds the others. */
+  /** Replans as many jobs as fit one entry; the next read of the page finds the rest. */
   #plan(uids: readonly string[]): void {
     const { state, schedules, leader } = this.#options;
     const { nowMs } = leader;
@@ -161,7 +165,7 @@ export class ZoneRenewal {
       if (row === undefined || closing === undefined) continue;
       links += closing.items.length;
       if (jobs.length > 0 && links > COMMAND_ITEMS_MAX) break;
-      // The default zone may be another one since the job was put: the job keeps that of then.
+      // The job keeps its time zone even if the cluster's default has changed.
       const opening = reopenChain(schedules, state, row, row.job, { nowMs, defaultZone: row.zone });
       jobs.push({ closing, opening });
     }
@@ -188,7 +192,10 @@ export class ZoneRenewal {
   }
 }
 
-/** Jobs whose next time may depend on zone data or calendars, with their status rows. Read as ranges, so that no row takes up room in memory. */
+/**
+ * Reads a page of jobs that depend on time zone data or calendars, with their status rows. Range scans keep them out of
+ * the row cache.
+ */
 function readPage(
   state: State,
   schedules: Schedules,

@@ -1,4 +1,4 @@
-/** How runs end, and what follows: the outcome of their nominal time, their children, and what is no longer kept. */
+/** Ends and cancels runs, and applies the consequences: the fire's outcome, queued runs, child jobs and retention. */
 import { noSuch } from '../../base/errors.ts';
 import type { ExecutionOutcome } from '../../jobs/execution.ts';
 import type { FireReason } from '../../jobs/fire.ts';
@@ -39,12 +39,15 @@ import { tellEnd, tellMiss } from './tell.ts';
 import { decideTrigger, recordTrigger } from './triggers.ts';
 import { dropVersions } from './versions.ts';
 
-/** Runs by hand are not limited, and one entry stops no more of them, nor more targets; what takes their place waits for the rest. */
+/**
+ * `concurrency: replace` cancels at most this many runs per entry, since manual runs are unbounded. The new run waits
+ * for the rest.
+ */
 const REPLACED_MAX = 100;
 const UNKNOWN = { outcome: 'missed', reason: RESTORED } as const;
 const COUNTED_ELSEWHERE: ReadonlySet<ExecutionOutcome | 'left-out'> = new Set(['succeeded', 'cancelled', 'left-out']);
 
-/** One target has its last attempt behind it, which `last` names; with the last target the run ends. Stores the run. */
+/** Records that one target has made its final attempt (`last`) and stores the run. The last target ends the run. */
 export function settleTarget(
   applying: Applying,
   before: RunRow,
@@ -84,35 +87,38 @@ export function endRun(applying: Applying, before: RunRow, end: RunState, reason
   const next = leaveLine(state, run);
   if (next !== undefined) takeTurn(applying, job, next);
   tellEnd(applying, job, run);
-  // An entry does not read a large run. Clients that wait for the run read its rows.
+  // Keep the entry cheap: a large run is left out of the event, and waiting clients read its rows instead.
   const isKept = isAtLevel(state, 9) && !job.job.ephemeral && (isLarge(run) || status.children.length > LOOKED_AT_MAX);
   const finished = isKept ? null : finishedRun(state, uid, run);
   events.push({ type: 'run-ended', run: id, job: job.job.name, state: end, reason, finished });
   if (!fits(isAtLevel(state, 9) ? 'ended' : 'succeeded', end)) return;
-  // A trial run with another command has not done the work that others wait for.
+  // A trial run with an overridden command has not done the work that child jobs depend on.
   if (isAtLevel(state, 8) && !saysStatus(state, run)) return;
   const ended = { job: job.job.name, run: id, state: end, atMs: loggedMs };
   const children = run.isStopped === true ? [] : startChildren(applying, ended, startedBy(state, uid));
   if (children.length > 0) leaveTrigger(applying, ended, children);
   if (end !== 'succeeded' || !job.job.ephemeral) return;
-  // Nobody has deleted it, so that no record would ever let its versions go.
+  // No audit row records this deletion, so audit retention would never drop the versions.
   if (job.generation > 1) dropVersions(state, job.job.name, index);
   removeJob(applying, job);
 }
 
-/** A run that stood in line before a restore may have had its turn in the other cluster: it is looked at like others whose time has passed. */
+/**
+ * Starts the next run of a serial queue. A run queued before a restore may have run in the old cluster, so it is
+ * treated as an overdue delayed run.
+ */
 export function takeTurn(applying: Applying, job: JobRow, next: RunRow): void {
   const { state, loggedMs } = applying;
   const { restored } = state.meta;
   const { linedUpMs = next.createdMs } = next;
-  // If its nodes are still away, those behind it go on at once.
+  // Expire the wait immediately, so that the runs behind it proceed if its nodes are still down.
   if (next.state === 'pending') waitAgain(applying, next.id, loggedMs);
   else if (isHeld(state)) putOff(applying, next, loggedMs);
   else if (restored !== undefined && linedUpMs <= restored.untilMs) putOff(applying, next, restored.untilMs);
   else lookForPlace(applying, job, endDelay(applying, next));
 }
 
-/** Lets a queued run look for a place if all others of its job have waited for long: the end of another run may be far away. */
+/** Releases the queued run if all other runs of its job are in a long wait, since they may not end soon. */
 export function passLongWaits(applying: Applying, row: JobRow): void {
   const { state } = applying;
   const { queued } = statusRow(state, row.uid);
@@ -120,7 +126,7 @@ export function passLongWaits(applying: Applying, row: JobRow): void {
   if (queued !== null && !isAnyInTheWay(state, row.uid, isQueued)) releaseQueued(applying, row, queued);
 }
 
-/** Whether a queued run begins now: no other is open, or only runs of a backfill are, or its job lets runs meet by now. */
+/** Whether the queued run may start: no other run is active, only backfills are, or the job now allows overlap. */
 function mayBegin({ state }: Applying, { uid, job }: JobRow, { openRuns, backfills, queued }: StatusRow): boolean {
   const others = openRuns - 1;
   if (others === 0 || (isAtLevel(state, 6) && (others === backfills || !isOneAtATime(job)))) return true;
@@ -131,7 +137,7 @@ function isBackfill({ cause }: RunRow): boolean {
   return cause === CAUSE.backfill;
 }
 
-/** Starts as many as the entry may, and gives the others. */
+/** Starts as many children as the entry's budget allows, and returns the rest. */
 function startChildren(
   applying: Applying,
   ended: Arrival,
@@ -149,7 +155,10 @@ function startChildren(
   return children.slice(started);
 }
 
-/** Those that earlier entries have left. If the parent succeeded before a restore, nobody knows whether they have run since. */
+/**
+ * Starts children that earlier entries deferred. If the parent ended before a restore, they may have run already and
+ * are recorded as missed.
+ */
 export function startChildrenLeft(applying: Applying): void {
   const restoredMs = applying.state.meta.restored?.untilMs ?? 0;
   workOffTriggers(applying, ({ ended, children }) => startChildren(applying, ended, children, ended.atMs < restoredMs));
@@ -188,7 +197,10 @@ function startChild(applying: Applying, child: JobRow, ended: Arrival, isRestore
   }
 }
 
-/** Whether what is due is skipped, since runs of its job are open. A backfill keeps nothing from running: that waits for its end. */
+/**
+ * Whether a due run is skipped because of the job's active runs. Backfills never cause a skip: the due run waits for
+ * them.
+ */
 export function isInTheWay(state: State, { uid, job }: JobRow, { openRuns, backfills, queued }: StatusRow): boolean {
   if (standsInLine(job)) return isAnyDueInLine(state, uid);
   if (job.concurrency === 'queue') return queued !== null;
@@ -196,13 +208,16 @@ export function isInTheWay(state: State, { uid, job }: JobRow, { openRuns, backf
   return !isAtLevel(state, 9) || isAnyInTheWay(state, uid, isBackfill);
 }
 
-/** Whether an event that comes now starts no run. */
+/** Whether `concurrency: forbid` rejects an event that arrives now. */
 export function isForbidden(state: State, row: JobRow): boolean {
   if (row.job.concurrency !== 'forbid') return false;
   return isInTheWay(state, row, statusRow(state, row.uid)) || isEventWaiting(state, row.uid);
 }
 
-/** Of a job that replaces its runs, those that are open are stopped. True: the next one must wait until they have ended. */
+/**
+ * Cancels the active runs of a `concurrency: replace` job. Returns true if the new run must wait for active runs to
+ * end.
+ */
 export function makeWay(applying: Applying, { uid, job }: JobRow): boolean {
   const { state } = applying;
   if (job.concurrency === 'replace') {
@@ -222,7 +237,9 @@ export function makeWay(applying: Applying, { uid, job }: JobRow): boolean {
   return !isAtLevel(state, 9) || isAnyInTheWay(state, uid, () => false);
 }
 
-/** What waits of it is over at once, what runs is told to end, and nothing follows. Stopping twice is stopping once. */
+/**
+ * Cancels a run: waits end immediately, running attempts are signalled, and no retries or children follow. Idempotent.
+ */
 export function stopOpen(applying: Applying, before: RunRow): void {
   if (isFinished(before.state) || before.isStopped === true) return;
   const { state, events } = applying;

@@ -1,4 +1,4 @@
-/** Ends of waits for a place: the run is missed, or its part on a node has failed or is left out. */
+/** Expires waits for a slot. A whole run is missed; a single target fails or is skipped. */
 import type { RefusalReason } from '../../jobs/execution.ts';
 import type { FireReason } from '../../jobs/fire.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
@@ -22,12 +22,14 @@ import { isScarce } from './spare-room.ts';
 import { LONG_WAIT_MS, retryUntilMs } from './start-by.ts';
 import type { State } from './state.ts';
 
-/** A node that is back has so long to be given its part. */
+/** Time allowed for assigning a target to a node that has just reconnected. */
 const BACK_MS = 1_000;
-/** Refusals by a node that is leaving. Its part goes to another node, or is left out, and does not count as a failure. */
+/**
+ * Refusal reasons of a departing node. Its target moves to another node or is skipped, and does not count as a failure.
+ */
 export const GOING: ReadonlySet<string> = new Set(['draining', 'node-gone', 'storage-low'] satisfies RefusalReason[]);
 
-/** The leader has found that the time of a wait is over. */
+/** Handles a wait whose deadline has passed according to the leader. */
 export function expireWait(applying: Applying, run: string, ordinal: number | null, isRestored = false): void {
   const waiting = knownWait(applying, run, ordinal);
   if (waiting === undefined || (waiting.untilMs > applying.loggedMs && !isRestored)) return;
@@ -53,12 +55,12 @@ function whyMissed(state: State, run: RunRow): FireReason {
   if (wouldOverlap(state, id)) return 'overlap';
   const limits = row?.job.limits ?? null;
   if (!hasUnits(state.limits, limits, state.meta.loggedMs)) return 'limit';
-  // Units may be free and kept for an older run: with a node free too, they were what it waited for.
+  // Free units may be reserved for an older run. If a node was free, the run must have been waiting for the limit.
   const isNodeFree = lack !== undefined && lack.matching > lack.full + lack.drained + (lack.incapable ?? 0);
   return isAtLevel(state, 8) && limits !== null && isNodeFree ? 'limit' : 'no-target';
 }
 
-/** Lets a run wait on if it may; false: its time is over. */
+/** Extends the wait if possible. Returns false if it has expired. */
 function waitsOn(applying: Applying, waiting: WaitRow): boolean {
   const { state, events } = applying;
   const { run, ordinal } = waiting;
@@ -70,7 +72,7 @@ function waitsOn(applying: Applying, waiting: WaitRow): boolean {
   return true;
 }
 
-/** The wait as it goes on, since a pause has held the run until now, or its node is busy or may return; null: its time is over. */
+/** Returns the extended wait if the run was paused or its node is busy or may return; null if the wait has expired. */
 function laterWait(applying: Applying, { wasHeld, ...waiting }: WaitRow): WaitRow | null {
   const { state, loggedMs } = applying;
   const { run, endMs = 0 } = waiting;
@@ -84,7 +86,7 @@ function laterWait(applying: Applying, { wasHeld, ...waiting }: WaitRow): WaitRo
   return isOver ? null : { ...waiting, ...lookUntil(applying, waiting, endMs) };
 }
 
-/** If no node takes the run that has its turn, those behind it that want other nodes go first. */
+/** If no node can take the run at the head of a serial queue, lets a later run that needs other nodes go first. */
 function passOn(applying: Applying, waiting: WaitRow, endMs: number): WaitRow {
   const { state } = applying;
   const run = runRow(state, waiting.run);
@@ -101,7 +103,9 @@ function passOn(applying: Applying, waiting: WaitRow, endMs: number): WaitRow {
   return { ...waiting, untilMs: endMs, isBehind: true };
 }
 
-/** No pause holds a run beyond its `start_within`: after that time the run is useless. */
+/**
+ * Whether a pause defers the run. Pauses never extend `start_within`, because the run is useless after that deadline.
+ */
 function isHeldNow({ state, loggedMs }: Applying, run: string): boolean {
   const [uid] = partsOfRun(run);
   if (jobRow(state, uid)?.job.startWithinMs !== null) return false;
@@ -109,8 +113,8 @@ function isHeldNow({ state, loggedMs }: Applying, run: string): boolean {
 }
 
 /**
- * Whether the node may still take its part. If an attempt has begun there, the next one waits until the cluster forgets the node, unless
- * other runs wait for the end of this one.
+ * Whether the node may still take its target. A retry waits until the cluster forgets the node, unless other runs are
+ * queued behind this one.
  */
 function isNodeThere(state: State, waiting: WaitRow): boolean {
   const last = lastAttempt(state, waiting);
@@ -120,8 +124,9 @@ function isNodeThere(state: State, waiting: WaitRow): boolean {
 }
 
 /**
- * A run on all nodes fails by none that was about to leave when its order came, or had gone or was drained, as in an upgrade,
- * and is not back in time: a moment later it would not have been a target. One that is back and had no slot free is missing.
+ * Whether a target of an all-nodes run is skipped instead of failed. That applies to a node that was leaving, gone or
+ * drained (as in an upgrade) and did not return in time: a moment later it would not have been a target. A node that
+ * returned but had no free slot fails.
  */
 function isLeftOut({ state, loggedMs }: Applying, waiting: WaitRow): boolean {
   const last = lastAttempt(state, waiting);

@@ -1,4 +1,4 @@
-/** Executions that have ended, and what follows: another attempt, or the end of the run (`apply-ends.ts`). */
+/** Records finished executions, then schedules a retry or ends the run (`apply-ends.ts`). */
 import { CATCH_UP_WINDOW_MS } from '../../jobs/catch-up.ts';
 import { type Finish, mayHaveStarted, NODE_STOPPED } from '../../jobs/execution.ts';
 import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
@@ -50,7 +50,7 @@ export function finishExecution(applying: Applying, reported: Finish): void {
     storedBytes: finish.storedBytes,
   });
   state.delete(keys.open(finish.execution));
-  // One that was stopped before it began says no start.
+  // An execution that was cancelled before it started reports no start time.
   const hasStarted = mayHaveStarted(finish.outcome) && (finish.outcome !== 'cancelled' || finish.startedAtMs !== null);
   const run = { ...before, hasStarted: before.hasStarted || hasStarted };
   const latenessMs =
@@ -80,11 +80,11 @@ export function finishExecution(applying: Applying, reported: Finish): void {
   if (retry.type === 'none') return settleTarget(applying, run, finish.outcome, target);
   const isRetry = retry.type === 'retry';
   const fromMs = loggedMs + (isRetry ? retry.delayMs : placeAgainDelayMs(parts.attempt - tries));
-  // A retry has its own time to find a place; a refused attempt only what is left of its own.
+  // A retry gets a new start deadline; a refused attempt keeps its existing one.
   const untilMs = isRetry ? retryUntilMs(applying, job, run, fromMs) : restUntilMs(applying, run, row);
   if (untilMs === null) return settleTarget(applying, run, 'refused', target);
   state.put(keys.run(uid, runKey), run);
-  // Of a run on all nodes each has its own part.
+  // In an all-nodes run, each target is pinned to its node.
   const isOnEach =
     finish.outcome !== 'lost' && isOnAll({ ...job.job, ...run.change }, state.meta.settings.defaultTargets);
   const isForNode = isOnEach || (isRetry && retry.node === 'same');
@@ -103,8 +103,8 @@ export function finishExecution(applying: Applying, reported: Finish): void {
 }
 
 /**
- * A node that stops ends what runs there, and reports it as lost, for leaders below level 9. But nothing of it runs any more, so it has
- * failed, or has been stopped if somebody wanted that too.
+ * A stopping node kills its executions and reports them as lost, for leaders below feature level 9. They are known to
+ * be dead, so they count as failed, or as cancelled if the run was being cancelled.
  */
 function judged(state: State, { isStopped }: RunRow, reported: Finish): Finish {
   if (reported.outcome !== 'lost' || reported.reason !== NODE_STOPPED || !isAtLevel(state, 9)) return reported;
@@ -118,23 +118,23 @@ function retryAfter(state: State, { job }: JobRow, finish: Finish, reported: Fin
   const { retryInMs } = isAtLevel(state, 9) ? finish : {};
   const fields = { attempt, retries, onLost, retry, ...(retryInMs === undefined ? {} : { retryInMs }) };
   const decided = decideRetry({ ...fields, outcome: finish.outcome });
-  // Jobs that want another attempt only if their node is lost have had one here, too.
+  // A job that retries only lost attempts also retries an attempt that its node killed on shutdown.
   if (decided.type !== 'none' || finish.outcome !== 'failed') return decided;
   return decideRetry({ ...fields, outcome: reported.outcome });
 }
 
-/** Until when what was refused may still begin; null: no longer. */
+/** Returns the start deadline for reassigning a refused attempt, or null if it has passed. */
 function restUntilMs(applying: Applying, run: RunRow, { tries, startByMs }: ExecutionRow): number | null {
   const { loggedMs } = applying;
-  // What waited for a node to come back has the whole time of its run again.
+  // A target that waited for its node to return gets the run's full deadline back.
   const untilMs = tries > 0 ? startByMs : Math.max(startByMs, run.startByMs);
   if (untilMs > loggedMs) return untilMs;
   return tries === 0 && isCaughtUp(applying, run) ? loggedMs + run.startByMs - run.createdMs : null;
 }
 
 /**
- * Its order came when its time was over: nobody led, or the node was cut off. Then the time begins anew for each run that
- * would be caught up if it had not been ordered yet (docs/internals/decisions/0020).
+ * Whether catch-up would start this run if it had not been assigned yet. If so, an order that arrived too late (no
+ * leader, or a partitioned node) gets a new deadline. See docs/internals/decisions/0020.
  */
 function isCaughtUp({ state, loggedMs }: Applying, { id, cause, scheduledAtMs, createdMs }: RunRow): boolean {
   const dueMs = cause === CAUSE.backfill ? createdMs : (scheduledAtMs ?? createdMs);
@@ -147,7 +147,7 @@ function isEndedOnPurpose(state: State, run: RunRow, { outcome }: Finish): boole
   return outcome === 'cancelled' && run.isStopped === true && isAtLevel(state, 4);
 }
 
-/** Counters count executions, as Dkron's; attempts that never started count nowhere. */
+/** As in Dkron, the counters count executions. Attempts that never started are not counted. */
 function countOutcome(state: State, uid: string, finish: Finish): void {
   const status = statusRow(state, uid);
   if (finish.outcome === 'succeeded') {
@@ -163,7 +163,7 @@ function lateFinish(applying: Applying, execution: string): void {
   events.push({ type: 'late-finish', execution });
 }
 
-/** Grows with each refusal in a row, so that a node that refuses everything does not fill the log. */
+/** Exponential backoff, so that a node that refuses everything does not flood the log. */
 function placeAgainDelayMs(refusals: number): number {
   return Math.min(10_000, 50 * 2 ** Math.min(8, Math.max(0, refusals - 1)));
 }

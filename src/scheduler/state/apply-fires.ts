@@ -1,4 +1,7 @@
-/** One link of a job's cursor chain: refused unless it continues what is committed, so no instant is lost or doubled. */
+/**
+ * Applies one link of a job's cursor chain. A link must continue the committed cursor, so no scheduled time is lost or
+ * duplicated.
+ */
 
 import type { FireReason } from '../../jobs/fire.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
@@ -44,7 +47,7 @@ export function applyFireItem(applying: Applying, item: FireItem): void {
   });
   moveDue(applying, item.uid, status.nextMs, nextMs);
 
-  // A run that begins later looks then at what is in its way.
+  // A delayed run checks for overlap when its delay ends.
   const isDelayed = item.beginsMs !== undefined;
   const isMet = !isDelayed && isInTheWay(state, row, status);
   const beside = item.plan === 'run' && isMet ? placeBeside(state, row, item.targets) : null;
@@ -74,15 +77,15 @@ export function applyFireItem(applying: Applying, item: FireItem): void {
 }
 
 /**
- * Of a job whose runs must not overlap: a run that waits in vain must not keep this time from running. Mostly the leader has ended it a
- * moment before, unless it leads only since then, or the job was given another schedule.
+ * For jobs that forbid overlap: expires long waits so that they do not block this scheduled time. Normally the leader
+ * has just expired them, unless it is new or the schedule has changed.
  */
 function endLongWaits(applying: Applying, row: JobRow): void {
   const { state } = applying;
   if (!isAtLevel(state, 9) || !isOneAtATime(row.job) || row.job.concurrency === 'replace') return;
   for (const run of runsThatWaitLong(state, row.uid)) {
     if (isAskedFor(run.cause)) continue;
-    // Without the part that waits the run may be a success, which deletes the job: not in the middle of this entry.
+    // Dropping the waiting target could make the run succeed, which would delete the job in the middle of this entry.
     if (row.job.ephemeral && run.state === 'running') continue;
     for (const waiting of longWaits(state, run)) giveUp(applying, waiting);
   }
@@ -101,7 +104,7 @@ function continuesChain(item: FireItem, status: StatusRow): boolean {
   );
 }
 
-/** A pause may have been committed since the leader planned. */
+/** A pause may have been committed since the leader planned the fire. */
 function isPaused(state: State, { job }: JobRow, { paused }: StatusRow, { firstMs }: FireItem): boolean {
   return heldUntilMs(pausesOf(job, paused, state.pauses)) >= firstMs;
 }
@@ -113,17 +116,17 @@ function whySkipped(
   status: StatusRow,
   isOverlap: boolean,
 ): FireReason {
-  // One plan may have more runs than are left.
+  // A plan may contain more runs than `max_runs` still allows.
   if (isSpent(row.job, status)) return 'expired';
   if (isPaused(state, row, status, item)) return 'paused';
   return isOverlap ? 'overlap' : '';
 }
 
-/** The leader plans; what only the committed state knows (why it is skipped after all, room to wait) is decided here. */
+/** Overrides the leader's plan where the committed state requires it: restores, late skips and load shedding. */
 function decideFire(applying: Applying, item: FireItem, skipReason: FireReason): NewFire {
   const { firstMs, lastMs, count } = item;
   const at = { firstMs, lastMs, count };
-  // What has become of it nobody knows, so no leader may run it.
+  // The old cluster may have run it before the restore, so it must not run again.
   if (item.plan === 'run' && firstMs <= (applying.state.meta.restored?.untilMs ?? 0))
     return { ...at, outcome: 'missed', reason: RESTORED };
   if (item.plan !== 'run') return { ...at, outcome: item.plan, reason: item.reason };

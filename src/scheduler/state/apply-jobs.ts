@@ -1,4 +1,7 @@
-/** Jobs put, toggled and deleted; each closes the chain of the old generation before it opens the next. */
+/**
+ * Creates, updates, toggles and deletes jobs. An update closes the old generation's cursor chain before it opens the
+ * next.
+ */
 import { noSuch } from '../../base/errors.ts';
 import { isSameJson } from '../../base/same-json.ts';
 import { uidOf } from '../../jobs/ids.ts';
@@ -40,7 +43,7 @@ import { lastTriggerMs } from './triggers.ts';
 import { keepDeleted, keepVersion } from './versions.ts';
 import type { JobView } from './views.ts';
 
-/** Children of one job at most: its status row lists all of them. */
+/** Maximum children per job, since its status row lists them all. */
 export const CHILDREN_MAX = 1_000;
 
 export function putJob(applying: Applying, command: Extract<Command, { type: 'put-job' }>): Applied {
@@ -54,10 +57,10 @@ export function putJob(applying: Applying, command: Extract<Command, { type: 'pu
   };
 }
 
-/** What is wrong with one job keeps none of the others out. */
+/** Each job succeeds or fails independently. */
 export function putJobs(applying: Applying, command: Extract<Command, { type: 'put-jobs' }>): Applied {
   const { scope } = command.request;
-  /** Names of jobs that are put later: a child of theirs, or the next job of the name, must not come before. */
+  /** Names of deferred jobs. Their children, and later puts of the same name, must be deferred too. */
   const later = new Set<string>();
   const jobs = command.puts.map((put, place): JobResult => {
     const { name } = put.job;
@@ -88,23 +91,23 @@ function putOfList(applying: Applying, put: JobPut, context: PutContext): JobRes
   return isApplied ? result : failedRequest(known?.job.name);
 }
 
-/** Whether a put would leave all as it is. Where a map has another order it would not, which does no harm. */
+/** Whether a put would change nothing. A map with reordered keys counts as a change, which is harmless. */
 export function isUnchanged(state: State, row: JobRow, job: Job, opening: Opening): boolean {
   const { zone, zoneVersion, exceptions } = opening;
   const can = putLevel(state, job);
   if ((can.isProcessed && !row.isProcessed) || (can.readsSecrets && !row.readsSecrets)) return false;
-  // From level 7 on the leader plans anew what other zone data move.
+  // Since feature level 7 the leader replans jobs itself when time zone data changes.
   if (row.zone !== zone || (row.zoneVersion !== zoneVersion && !isAtLevel(state, 7))) return false;
   if (!isSameJson(row.exceptions, exceptions)) return false;
   return JSON.stringify(shortJob(row.job)) === JSON.stringify(shortJob(job));
 }
 
 interface PutContext {
-  /** In its entry, which its uid tells. */
+  /** Position within the entry; part of a new job's uid. */
   readonly place: number;
-  /** Of the request, for the id of a first run. */
+  /** The request's scope, used for the id of the first run. */
   readonly scope: string;
-  /** A job that is so already is left alone. Put by itself it begins a new generation all the same. */
+  /** Leave an unchanged job alone. False for a single put, which always starts a new generation. */
   readonly mayStay: boolean;
 }
 
@@ -145,7 +148,7 @@ function putOne(
   return { type: 'job', job: jobView(state, row), change };
 }
 
-/** `expectedIndex` undefined: the caller does not care. */
+/** Optimistic concurrency check; skipped if `expectedIndex` is undefined. */
 function changedSince(
   name: string,
   before: JobRow | undefined,
@@ -188,7 +191,7 @@ export function deleteJob(applying: Applying, command: Extract<Command, { type: 
   const changed = changedSince(command.name, row, command.expectedIndex);
   if (changed !== undefined) return { result: changed, answer: changed };
   const { children, openRuns } = statusRow(state, name.uid);
-  // Others would wait for units that runs hold which no list shows any more.
+  // Other jobs would wait for units held by runs that are no longer listed anywhere.
   if (row.job.limits !== null && openRuns > 0) {
     return refused(
       'conflict',
@@ -211,7 +214,7 @@ export function deleteJob(applying: Applying, command: Extract<Command, { type: 
   };
 }
 
-/** Stored for repeats, so builds of level 1 must make the same: without fields that they do not know. */
+/** The view is stored for repeated requests, so it omits the fields that builds at feature level 1 do not know. */
 function deletedView({
   parentStatus: _status,
   anchorMs: _anchor,
@@ -223,7 +226,7 @@ function deletedView({
   return { ...view, job: jobOfAllLevels(view.job) };
 }
 
-/** The leader found that it cannot be done; what it found must still be so. */
+/** Records a refusal decided by the leader, provided the job it saw is still current. */
 export function refuse({ state }: Applying, command: Extract<Command, { type: 'refuse' }>): Applied {
   const uid = state.get<NameRow>(keys.name(command.name))?.uid ?? null;
   if (uid !== command.uid) throw new StaleCommand();
@@ -257,7 +260,7 @@ function openJob(applying: Applying, uid: string, job: Job, opening: Opening): v
   countCalendars(state, job, 1);
 }
 
-/** Ends a job's generation and begins the next one. Throws `StaleCommand` before anything is changed. */
+/** Ends a job's generation and starts the next. Throws `StaleCommand` before changing anything. */
 export function reopenJob(
   applying: Applying,
   uid: string,
@@ -270,7 +273,7 @@ export function reopenJob(
   const before = jobRow(state, uid) as JobRow;
   const { by: _by, made: _made, exceptions: _exceptions, ...row } = before;
   if (closing.generation !== row.generation) throw new StaleCommand();
-  // All that the old generation names up to this entry's logged time must be accounted for by the closing's items.
+  // The closing's items must cover every scheduled time of the old generation up to this entry's logged time.
   if (closing.nextMs !== null && closing.nextMs <= loggedMs) throw new StaleCommand();
   const { fromMs = loggedMs } = opening;
   if (opening.nextMs !== null && opening.nextMs <= fromMs) throw new StaleCommand();
@@ -301,9 +304,9 @@ export function reopenJob(
     ...signature,
     ...keepVersion(applying, before, job),
   });
-  // Without a `max_runs` nothing is counted, so that a later one begins anew.
+  // Reset the count without `max_runs`, so that a limit set later starts from 0.
   const startedRuns = job.maxRuns === null ? 0 : statusRow(state, uid).startedRuns;
-  // The closing may have begun the last run.
+  // The closing may have started the last allowed run.
   const openingMs = isSpent(job, { startedRuns }) ? null : opening.nextMs;
   patchStatus(state, uid, { generation, cursorMs: fromMs, nextMs: openingMs, startedRuns });
   moveDue(applying, uid, nextMs, openingMs);
@@ -314,7 +317,7 @@ export function reopenJob(
   countCalendars(state, job, 1);
 }
 
-/** In words of `parent_job`, which the door names. */
+/** Returns why the job's parents are invalid, phrased to follow the field name `parent_job`, which the API prepends. */
 function parentRefusal(state: State, job: Job, uid: string | undefined): string | undefined {
   const { parents } = startsBy(job);
   for (const name of parents) {

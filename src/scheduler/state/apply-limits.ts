@@ -1,4 +1,4 @@
-/** Shared limits: as operators set them, and the units that runs take and give back. */
+/** Shared limits: applies operators' changes, and tracks the units that runs acquire and release. */
 import { noSuch } from '../../base/errors.ts';
 import { isSameJson } from '../../base/same-json.ts';
 import { isJobName } from '../../jobs/ids.ts';
@@ -15,7 +15,7 @@ const LIMITS_MAX = 100;
 export function setLimit({ state }: Applying, change: Extract<Command, { type: 'set-limit' }>): Applied {
   const { name } = change;
   const known = state.limits.find((limit) => limit.name === name);
-  // A new limit with a rate alone has as many units as can be.
+  // A new limit with only a rate gets the maximum number of units.
   const { units = known?.units ?? (change.rate ? UNITS_MAX : undefined), rate = known?.rate } = change;
   const others = state.limits.filter((limit) => limit !== known);
   if (units === undefined) return refused('not-found', noSuch('limit', name));
@@ -40,13 +40,16 @@ export function setLimit({ state }: Applying, change: Extract<Command, { type: '
   return { result: { type: 'limits', limits: state.limits }, answer: { type: 'limits' } };
 }
 
-/** Attempts begin: for the rates of their limits. */
+/** Counts starting attempts against the job's rate limits. */
 export function noteStart({ state, loggedMs }: Applying, { limits }: Job, attempts = 1): void {
   if (limits !== null && state.limits.some(({ rate }) => rate !== undefined))
     setLimits(state, withStarted(state.limits, limits, loggedMs, attempts));
 }
 
-/** For a run that begins on so many nodes. The units stand in its row, since its job may be changed meanwhile. */
+/**
+ * Acquires units for a run starting on `nodes` nodes. The run's row stores them, since the job may change before they
+ * are released.
+ */
 export function takeUnits(applying: Applying, job: Job, nodes: number): { readonly holds?: Units } {
   const { state } = applying;
   const { limits } = job;
@@ -67,7 +70,7 @@ export function giveBack(state: State, holds: Units | undefined): void {
   if (holds !== undefined) changeUsed(state, holds, -1);
 }
 
-/** Runs of jobs that name a deleted limit are counted too, or a new limit of that name would take it for free. */
+/** Also tracks usage of deleted limits, or a recreated limit would treat those units as free. */
 function changeUsed(state: State, units: Units, sign: 1 | -1): void {
   const gone = Object.keys(units).filter((name) => state.limits.every((limit) => limit.name !== name));
   setLimits(state, withTaken(state.limits, units, sign));
@@ -78,7 +81,7 @@ function changeUsed(state: State, units: Units, sign: 1 | -1): void {
   state.meta = { ...state.meta, goneLimits: counted.filter(({ used }) => used > 0) };
 }
 
-/** The units that runs took of a limit after it was deleted. */
+/** Removes and returns the usage tracked for a deleted limit. */
 function takeGone(state: State, name: string): number {
   const { goneLimits } = state.meta;
   const gone = goneLimits?.find((limit) => limit.name === name);

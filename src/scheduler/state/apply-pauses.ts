@@ -1,4 +1,4 @@
-/** Pauses, as operators set and end them. What they do to nominal times: `chain.ts`. */
+/** Sets and ends pauses. `chain.ts` applies them to scheduled times. */
 import { noSuch } from '../../base/errors.ts';
 import { isOver, type Label, type Pause, type SharedPause } from '../../jobs/pause.ts';
 import { type Applied, type Applying, jobRow, patchStatus, refused, statusRow } from './applying.ts';
@@ -9,7 +9,7 @@ import { keys } from './row-keys.ts';
 import type { NameRow } from './rows.ts';
 
 const SHARED_MAX = 100;
-/** By then every job has decided what one that is over has held back. */
+/** How long an ended pause is kept. By then every job has recorded the times that it skipped. */
 const KEPT_MS = 3_600_000;
 
 export function setPause(applying: Applying, command: Extract<Command, { type: 'set-pause' }>): Applied {
@@ -38,7 +38,7 @@ function pauseJob(applying: Applying, name: string, pause: PauseChange['pause'])
   };
 }
 
-/** One that is ended stays for a while, for the nominal times before its end that nobody has decided yet. */
+/** Returns the updated pause. An ended pause is kept, because scheduled times within it may not have an outcome yet. */
 function change({ loggedMs, signature }: Applying, before: Pause | null, wanted: PauseChange['pause']): Pause | null {
   const isOn = before !== null && !isOver(before, loggedMs);
   if (wanted !== null) return { ...wanted, sinceMs: isOn ? before.sinceMs : loggedMs, ...signature };

@@ -1,4 +1,4 @@
-/** Runs that somebody asks for: by hand, by an event, to make up for a past time. */
+/** Enqueues requested runs: manual runs, event runs and backfills. */
 import { noSuch } from '../../base/errors.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { neededInputs } from '../../jobs/inputs.ts';
@@ -34,10 +34,10 @@ type RunJobs = Extract<Command, { type: 'run-jobs' }>;
 /** Each event adds a request row, so a large batch removes more expired rows than other entries do. */
 const EVENTS_PER_SWEEP = 50;
 
-/** One run, as a call asks for it. */
+/** One requested run. */
 interface Asked
   extends Pick<RunJob, 'requestId' | 'targets' | 'change' | 'terms' | 'scheduledAtMs' | 'place' | 'isEvent'> {
-  /** Of the call, if it asks for this run alone. */
+  /** The request's scope, if the request contains only this run. */
   readonly scope?: string;
   readonly batch?: string;
 }
@@ -50,12 +50,12 @@ export function runJob(applying: Applying, command: RunJob): Applied {
   const { run, isRepeated } = outcome;
   return {
     result: { type: 'run', job: jobView(applying.state, found), run, ...(isRepeated === true ? { isRepeated } : {}) },
-    // Copies of the call are told the same.
+    // An empty `callId` makes copies of this request report `isRepeated` too.
     answer: { type: 'run', run: run.id, ...(isRepeated === true ? { callId: '' } : {}) },
   };
 }
 
-/** What is wrong with one run keeps none of the others out. */
+/** Each run succeeds or fails independently. */
 export function runJobs(applying: Applying, command: RunJobs): Applied {
   if (command.events !== undefined) return runEvents(applying, command, command.events);
   const found = jobToRun(applying, command);
@@ -72,7 +72,7 @@ export function runJobs(applying: Applying, command: RunJobs): Applied {
   return appliedRuns(batch, runs);
 }
 
-/** Stops after the first event for which there is no room, so that no later event overtakes it. */
+/** Stops after the first event that is refused as overloaded, so that no later event overtakes it. */
 function runEvents(applying: Applying, command: RunJobs, events: readonly EventRun[]): Applied {
   const found = jobToRun(applying, { ...command, isEvent: true });
   if ('result' in found) return found;
@@ -131,7 +131,7 @@ function submitRun(applying: Applying, row: JobRow, asked: Asked): RunOutcome {
   const known = terms.key === undefined ? undefined : runWithKey(applying, row.uid, terms.key);
   const shared = known && share(applying, known, change, { terms, beginsMs });
   if (shared !== undefined && 'type' in shared) return shared;
-  // An event that shares a run is none that came twice.
+  // An event that joins an existing run is not a duplicate.
   if (shared !== undefined) return { type: 'run', run: shared, ...(isEvent ? {} : { isRepeated: true }) };
 
   const { concurrencyKey: line = lineOfJob(row.job) } = terms;
@@ -143,19 +143,22 @@ function submitRun(applying: Applying, row: JobRow, asked: Asked): RunOutcome {
   if (isMeeting && isForbidden(state, row))
     return { type: 'refused', code: 'conflict', message: overlapMessage(row.job) };
   const isQueued = isMeeting && row.job.concurrency === 'replace' && makeWay(applying, row);
-  // Only now: a call that is refused stops nothing.
+  // Cancel last, so that a refused request cancels nothing.
   if (terms.onSameKey === 'replace' && known !== undefined && 'type' in known) stopOpen(applying, known);
   return { type: 'run', run: runView(makeRun(applying, row, asked, { terms, beginsMs, isQueued })) };
 }
 
-/** The run that a put asks for, as a call that says no terms of its own. */
+/** Creates the `runoncreate` run of a put, with the job's default enqueue options. */
 export function runOnCreate(applying: Applying, row: JobRow, asked: Pick<Asked, 'requestId' | 'targets'>): void {
   const terms = termsOfJob(applying, row.job);
   if (terms.key !== undefined && runWithKey(applying, row.uid, terms.key) !== undefined) return;
   makeRun(applying, row, asked, { terms, beginsMs: applying.loggedMs + (terms.delayMs ?? 0) });
 }
 
-/** The job's default key is stored as a caller's key is, so that it never equals a key of `run again`. */
+/**
+ * Applies the job's defaults. Its default key is escaped like a caller's key, so that it never equals a key of `run
+ * again`.
+ */
 function termsOfJob({ state }: Applying, job: Job, given?: RunTerms): RunTerms {
   const key = isAtLevel(state, 10) ? storedKey(job.key) : job.key;
   return termsFor(key === job.key ? job : { ...job, key }, given);
@@ -165,7 +168,7 @@ export function overlapMessage({ name }: Job): string {
   return `the event starts no run of job '${name}': another one is open, and its concurrency is forbid`;
 }
 
-/** Events that come while a run waits for them share it. A start of a machine runs the job there, and waits for nothing. */
+/** Events within the `gather` window share one delayed run. An event for a specific node (a reboot) is not gathered. */
 function termsOfEvent({ gatherMs }: Job, change: RunChange | undefined): RunTerms {
   if (gatherMs === null || change?.node !== undefined) return {};
   return { delayMs: gatherMs, key: '', onSameKey: 'update' };
@@ -174,11 +177,11 @@ function termsOfEvent({ gatherMs }: Job, change: RunChange | undefined): RunTerm
 interface Wanted {
   readonly terms: RunTerms;
   readonly beginsMs: number;
-  /** It waits until those have ended whose place it takes. */
+  /** The run waits for the runs that it replaces to end. */
   readonly isQueued?: boolean;
 }
 
-/** The call comes to a run that has its key; undefined: it needs another one. */
+/** Deduplicates a request against the run that holds its key. Returns undefined if a new run is required. */
 function share(
   applying: Applying,
   known: RunRow | RunView,
@@ -188,7 +191,7 @@ function share(
   const { state, signature } = applying;
   const run = 'type' in known ? known : undefined;
   if (onSameKey === 'keep') return run === undefined ? (known as RunView) : runView(run);
-  // What has begun has read its payload.
+  // Only a delayed run can be updated; a started run has already read its payload.
   if (onSameKey === 'replace' || run?.state !== 'delayed') return undefined;
   const isMerging = isAtLevel(state, 10);
   const merged =
@@ -197,7 +200,7 @@ function share(
     const message = `run ${run.id} cannot be updated: ${merged}; use on_same_key replace instead`;
     return { type: 'refused', code: 'conflict', message };
   }
-  // One that waits for its turn keeps its place.
+  // A run waiting in a serial queue keeps its position.
   const isPostponed = onSameKey === 'postpone' && run.beginsMs !== NEVER_MS;
   if (isPostponed) putOff(applying, run, beginsMs);
   const news = merged === undefined ? {} : { change: merged, ...secretsFrom(state, merged) };

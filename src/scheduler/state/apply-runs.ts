@@ -1,4 +1,4 @@
-/** Runs as they begin: made, given to nodes, or waiting for a place. How they end: `apply-ends.ts`. */
+/** Creates runs, and assigns them to nodes or makes them wait for a slot. `apply-ends.ts` ends them. */
 import { executionIdOf, partsOfRun, runIdOf } from '../../jobs/ids.ts';
 import type { Job } from '../../jobs/job.ts';
 import { isTriedWhenLost } from '../../jobs/retry.ts';
@@ -23,7 +23,7 @@ import type { State } from './state.ts';
 import { tellStart } from './tell.ts';
 import { ledgerTimeOf } from './triggers.ts';
 
-/** What a run is made for: its key is the nominal time, the request id or the parent's run. */
+/** What caused a run. `key` is the scheduled time, the request id or the parent's run id. */
 export type Origin =
   | {
       readonly cause: typeof CAUSE.schedule;
@@ -38,15 +38,15 @@ interface AskedFor {
   readonly key: string;
   readonly scheduledAtMs: null;
   readonly triggeredMs?: number;
-  /** The run is delayed until then. Absent: it begins at once. */
+  /** The run is delayed until this time. Absent: no delay. */
   readonly beginsMs?: number;
-  /** The line in which it stands; absent: that of its job, if there is one. */
+  /** Concurrency key of its serial queue. Absent: the job's queue, if any. */
   readonly line?: string;
-  /** See `RunTerms`. */
+  /** A higher priority goes first among the job's waiting runs. */
   readonly priority?: number;
 }
 
-/** Makes a run, placed or waiting; one that is queued waits for the others of its job first. Answers with its id. */
+/** Creates a run and returns its id. With `isQueued`, the run first waits for the job's other runs to end. */
 export function createRun(
   applying: Applying,
   row: JobRow,
@@ -124,17 +124,17 @@ export function createRun(
   return id;
 }
 
-/** The other runs of its job have ended. */
+/** Lets the queued run wait for a slot, now that the job's other runs have ended. */
 export function releaseQueued(applying: Applying, row: JobRow, key: string): void {
   const { state } = applying;
   patchStatus(state, row.uid, { queued: null });
   lookForPlace(applying, row, state.get<RunRow>(keys.run(row.uid, key)) as RunRow);
 }
 
-/** The time begins in which a run must find a place that has waited for something else until now. */
+/** Starts the wait for a slot, with a fresh start deadline, for a run that was delayed or queued. */
 export function lookForPlace(applying: Applying, row: JobRow, { id, cause, scheduledAtMs }: RunRow): void {
   const { state } = applying;
-  // No next nominal time does the work of a backfill.
+  // The next scheduled run does not supersede a backfill.
   const dueMs = cause === CAUSE.backfill && isAtLevel(state, 9) ? null : scheduledAtMs;
   const startByMs = startByOf(applying, row, dueMs, statusRow(state, row.uid).nextMs);
   const reason = hasUnits(state.limits, row.job.limits, applying.loggedMs) ? '' : 'limit';
@@ -143,7 +143,7 @@ export function lookForPlace(applying: Applying, row: JobRow, { id, cause, sched
 }
 
 function waitForPlace(applying: Applying, job: JobRow, run: string, untilMs: number): void {
-  // A new leader knows by `fromMs` which came first.
+  // `fromMs` lets a new leader restore the arrival order.
   const fromMs = isAtLevel(applying.state, 3) ? applying.loggedMs : 0;
   const row = runRow(applying.state, run);
   const first = row.priority === undefined ? {} : { priority: row.priority };
@@ -152,7 +152,7 @@ function waitForPlace(applying: Applying, job: JobRow, run: string, untilMs: num
   if (ledgerTimeOf(row) !== null) watchWait(applying, job, fromMs, untilMs);
 }
 
-/** The run had its turn before, and no node took it. `untilMs`: when that is looked at again. */
+/** Resumes the wait of a run that gave up its turn in a serial queue. `untilMs` is the time of the next check. */
 export function waitAgain(applying: Applying, run: string, untilMs?: number): void {
   const { state, events } = applying;
   const { isBehind: _behind, ...before } = state.get<WaitRow>(keys.wait(run, null)) as WaitRow;
@@ -184,7 +184,7 @@ function runIdBelowLevel10({ state, index }: Applying, uid: string, { cause, key
   return state.has(keys.run(...partsOfRun(first))) ? again() : first;
 }
 
-/** Carries out one `assign`: of a run that waits as a whole, or of one target that is tried again. */
+/** Applies one `assign` item: a whole waiting run, or the retry of one target. */
 export function assignWaiting(applying: Applying, item: AssignItem): void {
   const { state, events } = applying;
   const waiting = knownWait(applying, item.run, item.ordinal);
@@ -224,12 +224,15 @@ export function assignWaiting(applying: Applying, item: AssignItem): void {
   assignTargets(applying, run, nodes, { job, startByMs, ordinal, attempt, tries });
 }
 
-/** A pause may have been committed since the leader chose the place. */
+/** A pause may have been committed since the leader chose the nodes. */
 function isHeld({ state, loggedMs }: Applying, run: string): boolean {
   return isAtLevel(state, 9) && holdOf(state, run, pausesNow(state, partsOfRun(run)[0], loggedMs)) !== null;
 }
 
-/** Undefined, and the leader told to forget it, where nothing waits or a deleted job's rows are still being purged. */
+/**
+ * Returns the wait row. If there is none, or the job is being purged, emits `wait-ended` so that the leader drops the
+ * wait.
+ */
 export function knownWait(applying: Applying, run: string, ordinal: number | null): WaitRow | undefined {
   const { state, events } = applying;
   const isJobKnown = jobRow(state, partsOfRun(run)[0]) !== undefined;
@@ -241,13 +244,13 @@ export function knownWait(applying: Applying, run: string, ordinal: number | nul
 interface Attempt {
   readonly job: Job;
   readonly startByMs: number;
-  /** These three are absent when a run begins. */
+  /** These three are absent for a run's first assignment. */
   readonly ordinal?: number;
   readonly attempt?: number;
   readonly tries?: number;
 }
 
-/** Gives each node one target, from `ordinal` on. */
+/** Assigns one target to each node, numbered from `ordinal`. */
 function assignTargets(applying: Applying, run: string, nodes: readonly NodeRow[], wanted: Attempt): void {
   const { state, loggedMs, events } = applying;
   const { ordinal: first = 0, attempt = 1 } = wanted;
@@ -263,7 +266,7 @@ function assignTargets(applying: Applying, run: string, nodes: readonly NodeRow[
   });
 }
 
-/** What all targets share. It has the other fields too, since their order is part of the bytes of a row. */
+/** Template for all targets. It includes placeholder fields, because property order is part of a row's stored bytes. */
 function blankExecution({ state, index, loggedMs }: Applying, { job, tries = 0, startByMs }: Attempt): ExecutionRow {
   return {
     type: 'execution',
@@ -289,7 +292,7 @@ function blankExecution({ state, index, loggedMs }: Applying, { job, tries = 0, 
   };
 }
 
-/** Of a run on one node the run itself says how many there are. */
+/** Stores a target's attempt count on its first attempt. Single-target runs keep the count in the run row. */
 function countAttempt(state: State, run: string, ordinal: number, attempt: number): void {
   if (runRow(state, run).targets === 1) return;
   const key = keys.execution(...partsOfRun(run), ordinal, 1);
@@ -311,7 +314,10 @@ export function endWait(applying: Applying, run: string, ordinal: number | null)
   events.push({ type: 'wait-ended', run, ordinal });
 }
 
-/** Null: there are none, or one has another session now, or has been drained since the leader chose it. */
+/**
+ * Returns the targets' nodes, or null if there are none or any has changed session or been drained since the leader
+ * chose it.
+ */
 function openNodes(state: State, targets: readonly Target[]): readonly NodeRow[] | null {
   const nodes: NodeRow[] = [];
   for (const { node, session } of targets) {
@@ -327,7 +333,7 @@ function nextGroup(groupMs: number, ordinal: number, loggedMs: number): { ms: nu
   return ordinal + 1 < 1_000_000 ? { ms: groupMs, ordinal: ordinal + 1 } : { ms: groupMs + 1, ordinal: 0 };
 }
 
-/** The newest count is the one that tells why a run was missed. */
+/** Stores the latest node shortage on a pending run, to explain a later miss. */
 export function noteLack(state: State, run: string, lack: Lack | undefined): void {
   const key = keys.run(...partsOfRun(run));
   const row = lack === undefined ? undefined : state.get<RunRow>(key);

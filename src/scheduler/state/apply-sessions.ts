@@ -1,6 +1,7 @@
 /**
- * Sessions: a node's membership as an executor. Opened by its first hello in a boot, closed when it leaves or is given
- * up; an agent that has been gone for long is forgotten. An operator who drains a node drains all its sessions to come.
+ * Sessions: a node's membership as an executor. A session opens with the node's first hello after a boot, and closes
+ * when the node leaves or times out. Long-absent agents are forgotten. Draining a node also applies to its future
+ * sessions.
  */
 import { hasMachineStarted } from '../../jobs/machine-start.ts';
 import { type Applied, type Applying, refused } from './applying.ts';
@@ -44,7 +45,7 @@ export function openSession(applying: Applying, command: Extract<Command, { type
   if (hasMachineStarted(command.machine, known?.machine)) startBootJobs(applying, row);
 }
 
-/** Not so: an older boot, late; the same hello twice; one that was said before this boot left, which is for good. */
+/** False for a late hello from an older boot, a duplicate hello, or a hello from a boot that has already left. */
 function isNews(known: NodeRow, boot: number): boolean {
   return boot > known.boot || (boot === known.boot && !known.isOpen && !known.hasLeft);
 }
@@ -54,13 +55,13 @@ export function closeSession(applying: Applying, command: Extract<Command, { typ
   const { node, session } = command;
   const known = state.get<NodeRow>(keys.node(node));
   if (known === undefined || known.session !== session || !known.isOpen) return;
-  // Entries of earlier builds do not say it: then nobody could leave.
+  // Entries from older builds lack the field; their nodes could not leave gracefully.
   const hasLeft = command.hasLeft === true;
   state.put(keys.node(node), { ...known, isOpen: false, closedMs: loggedMs, hasLeft });
   events.push({ type: 'session-closed', node, session, hasLeft });
 }
 
-/** A node has told of other executors than when its session was opened. */
+/** Updates the executors that a node reports during its session. */
 export function noteExecutors(applying: Applying, command: Extract<Command, { type: 'note-executors' }>): void {
   const { state, events } = applying;
   const { node, session, executors } = command;
@@ -70,7 +71,7 @@ export function noteExecutors(applying: Applying, command: Extract<Command, { ty
   events.push({ type: 'node-changed', node });
 }
 
-/** Draining twice is draining once. */
+/** Idempotent. */
 export function drainNode(applying: Applying, command: Extract<Command, { type: 'drain-node' }>): Applied {
   const { state, events, signature } = applying;
   const known = state.get<NodeRow>(keys.node(command.node));
@@ -86,8 +87,8 @@ export function drainNode(applying: Applying, command: Extract<Command, { type: 
 }
 
 /**
- * Who proposes it has seen, after the sessions were closed, that nothing is open on these nodes: without a new session
- * that stays so. A late hello of a boot that is forgotten opens a session, which is given up in turn: harmless.
+ * The proposer has verified that these closed sessions have no open executions, which stays true without a new session.
+ * A late hello from a forgotten boot is harmless: it opens a session that then times out.
  */
 export function forgetNodes(applying: Applying, command: Extract<Command, { type: 'forget-nodes' }>): void {
   const { state, events } = applying;

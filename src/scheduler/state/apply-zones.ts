@@ -1,4 +1,6 @@
-/** Jobs that are planned by newer zone data or calendars: each begins a new generation, and is as it was otherwise. */
+/**
+ * Replans jobs after time zone data or calendars change. Each job starts a new generation and is otherwise unchanged.
+ */
 import { readingIn } from '../../jobs/reading.ts';
 import { reopenJob } from './apply-jobs.ts';
 import { type Applying, jobRow, StaleCommand } from './applying.ts';
@@ -24,11 +26,11 @@ function planAnew(applying: Applying, { closing, opening }: Replan): void {
   try {
     reopenJob(applying, uid, before.job, closing, opening);
   } catch (error) {
-    // It has fired or changed since: the leader finds it again.
+    // The job has fired or changed since; the leader will find it again.
     if (error instanceof StaleCommand) return;
     throw error;
   }
-  // Who has read the job may still put it: nobody has changed it.
+  // Keep `modifiedIndex` and the author: a conditional put based on an earlier read must still succeed.
   const now = jobRow(state, uid) ?? before;
   const { generation, openedMs, made } = now;
   const since = made === undefined ? {} : { made };

@@ -1,4 +1,4 @@
-/** Applies one committed entry to the state. No clock, no randomness, no locale: equal entries, equal states. */
+/** Applies one committed entry to the state. Deterministic: it uses no clock, randomness or locale. */
 import { CodedError } from '../../base/errors.ts';
 import { parseRunId, partsOfRun, uidOfExecution } from '../../jobs/ids.ts';
 import { startChildrenLeft, stopRun } from './apply-ends.ts';
@@ -111,7 +111,7 @@ function answerRequest(applying: Applying, command: ClientCommand): void {
     keepAnswer(applying, request, answer);
     events.push({ type: 'answered', ...request, result, isStale: false });
   } catch (error) {
-    // Thrown before anything was changed, by every server alike.
+    // Thrown before anything was changed, identically on every server.
     if (!(error instanceof StaleCommand)) throw error;
     events.push({ type: 'answered', ...request, result: STALE, isStale: true });
   }
@@ -171,12 +171,15 @@ function applyRequest(applying: Applying, command: ClientCommand): Applied {
   }
 }
 
-/** Where an item is not applied, an event tells the leader to forget it; the leader reloads it when the quarantine ends. */
+/**
+ * Applies a command proposed by the leader itself. For each skipped item, an event makes the leader drop it until the
+ * quarantine ends.
+ */
 function applyInternal(applying: Applying, command: Exclude<Command, ClientCommand>): void {
   const { state, loggedMs, events } = applying;
   switch (command.type) {
     case 'genesis':
-      // Two leaders in a row may both propose it: the first one counts.
+      // Two successive leaders may both propose it; the first wins.
       if (state.meta.cluster !== '') return;
       state.meta = { ...state.meta, cluster: command.cluster, settings: command.settings };
       return;
@@ -219,7 +222,7 @@ function applyInternal(applying: Applying, command: Exclude<Command, ClientComma
     case 'forget-nodes':
       return forgetNodes(applying, command);
     case 'raise-level': {
-      // Proposed twice, or by a leader that knew less: it never goes back.
+      // A duplicate or outdated proposal: the level never decreases.
       if (isAtLevel(state, command.level)) return;
       const raised = { featureLevel: command.level, featureVersion: command.version };
       checkLevel(raised, state.knownLevel);

@@ -12,28 +12,28 @@ import type { JobRow, NameRow, RunRow } from './rows.ts';
 import type { State } from './state.ts';
 import type { StatusRow } from './status-row.ts';
 
-/** What the rules of one entry share: the state they change, and when and where in the log they stand. */
+/** The context in which one log entry is applied. */
 export interface Applying {
   readonly state: State;
   readonly command: Command['type'];
   readonly index: number;
-  /** Logged time of this entry, ms: the leader's clock, never before an earlier entry's. */
+  /** Logged time of this entry in ms: the leader's clock, but never before an earlier entry's. */
   readonly loggedMs: number;
   readonly events: StateEvent[];
-  /** For the rows that a client's call changes; empty if the cluster acts by itself. */
+  /** The caller to record in changed rows; empty for the cluster's own commands. */
   readonly signature: Signed;
-  /** What the entry has done of the work that later entries can take over. */
+  /** Work done by this entry so far. Once a budget is spent, the rest is deferred to later entries. */
   readonly work: {
-    /** Started, with the open runs that were looked at for them. */
+    /** Child jobs started, plus the active runs examined for them. */
     children: number;
-    /** Attempts of ended runs that are kept no longer. */
+    /** Attempts dropped by retention. */
     dropped: number;
-    /** Runs of lines that were looked at for one that can go first. */
+    /** Runs examined in serial queues to find one that can go first. */
     linedUp: number;
   };
 }
 
-/** The state changed by another entry since the leader completed this one: it must be completed anew. */
+/** Another entry changed the state after the leader built this command, so the leader must build it again. */
 export class StaleCommand extends Error {}
 
 export function jobRow(state: State, uid: string): JobRow | undefined {
@@ -45,7 +45,7 @@ export function jobNamed(state: State, name: string): JobRow | undefined {
   return uid === undefined ? undefined : jobRow(state, uid);
 }
 
-/** Every job has a status row; one without is a broken state. */
+/** Throws if the row is missing: every job has one. */
 export function statusRow(state: State, uid: string): StatusRow {
   const row = state.get<StatusRow>(keys.status(uid));
   if (row === undefined) throw new Error(`job ${uidKey(uid)} has no status row`);
@@ -58,7 +58,7 @@ export function patchStatus(state: State, uid: string, change: Partial<StatusRow
   return row;
 }
 
-/** Of a run that a row or an entry names: it is there as long as its job is. */
+/** Returns a run referenced by a row or an entry, which exists as long as its job does. */
 export function runRow(state: State, run: string): RunRow {
   return state.get<RunRow>(keys.run(...partsOfRun(run))) as RunRow;
 }
@@ -72,8 +72,8 @@ export function patchRun(state: State, uid: string, key: string, change: Partial
 }
 
 /**
- * Follows a link in a list of runs. A run id collision below feature level 10 can leave a link to a run that no longer exists. From level
- * 10 on such a link ends the list, so that the other runs can proceed.
+ * Follows a link in a list of runs. A run id collision below feature level 10 can leave a dangling link. Since level 10
+ * such a link ends the list, so that the other runs can proceed.
  */
 export function linkedRun(state: State, uid: string, key: string | null): string | null {
   return key === null || !isAtLevel(state, 10) || state.has(keys.run(uid, key)) ? key : null;
@@ -89,15 +89,15 @@ export function moveDue(applying: Applying, uid: string, fromMs: number | null, 
   events.push({ type: 'due-moved', uid, nextMs: toMs });
 }
 
-/** Servers that listen on subjects of jobs read them anew. */
+/** Makes servers reload their NATS subscriptions if the job has subjects. */
 export function noteSubjects({ state, index }: Applying, job: Job): void {
   if (startsBy(job).subjects.length > 0) state.meta = { ...state.meta, subjectsIndex: index };
 }
 
-/** What a client's command comes to. */
+/** The outcome of a client command. */
 export interface Applied {
   readonly result: Result;
-  /** What the request row keeps. */
+  /** The response as stored in the request row. */
   readonly answer: RequestRow['answer'];
 }
 

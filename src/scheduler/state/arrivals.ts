@@ -1,6 +1,7 @@
 /**
- * Ends of other jobs that a job needs (`after`). A job that starts by itself when all have come has them in its status until then, so no
- * end counts for two of its runs. Beside a schedule each nominal time needs those of its day.
+ * Job dependencies (`after`): tracks which parent runs have ended. A job without a schedule collects them in its status
+ * row until all have arrived, so no parent run counts twice. With a schedule, each scheduled time needs parent runs
+ * from the same day.
  */
 import type { Job } from '../../jobs/job.ts';
 import type { RunState } from '../../jobs/run.ts';
@@ -11,7 +12,7 @@ import { keys } from './row-keys.ts';
 import type { JobRow, RunRow } from './rows.ts';
 import { NEW_STATUS, type StatusRow } from './status-row.ts';
 
-/** The newest end of a parent that fits. */
+/** A parent's latest run that ended with the required outcome. */
 export interface Arrival {
   readonly job: string;
   readonly run: string;
@@ -19,13 +20,13 @@ export interface Arrival {
   readonly atMs: number;
 }
 
-/** Notes an end, and gives those by which the job starts now; null: it does not. */
+/** Records a parent's ended run. Returns the parent runs that start the job now, or null if it does not start. */
 export function arrive(applying: Applying, { uid, job }: JobRow, arrival: Arrival): readonly Arrival[] | null {
   const { isScheduled, parents, isOneEnough } = startsBy(job);
   if (!isNeeded(job, arrival)) return null;
   if (isOneEnough && !isScheduled) return [arrival];
   const before = statusRow(applying.state, uid).arrived;
-  // The job may have other parents by now, or need other ends of them.
+  // The job's parents or their required outcomes may have changed.
   const others = before.filter((other) => other.job !== arrival.job && isNeeded(job, other));
   const arrived = [...others, arrival];
   const isComplete = !isScheduled && arrived.length === parents.length;
@@ -39,7 +40,7 @@ function isNeeded(job: Job, arrival: Arrival): boolean {
   return end !== undefined && fits(end, arrival.state);
 }
 
-/** What the run of a nominal time keeps of its parents: their ends on that day, or since when it needs them. */
+/** Returns the parent fields of a scheduled run: that day's parent runs, or the time from which it still needs them. */
 export function needsOf(
   source: Pick<RowSource, 'get'>,
   row: JobRow,
@@ -49,7 +50,7 @@ export function needsOf(
   return parents === null ? { needsSinceMs: dayStartMs } : { parents };
 }
 
-/** Null: some are missing. */
+/** Returns the parent runs that ended since `sinceMs`, or null if some are missing. */
 export function arrivedSince(
   source: Pick<RowSource, 'get'>,
   { uid, job }: Pick<JobRow, 'uid' | 'job'>,
@@ -61,7 +62,7 @@ export function arrivedSince(
   return meant.length >= (isOneEnough ? Math.min(1, parents.length) : parents.length) ? meant : null;
 }
 
-/** Whether a run that waits still lacks the end of another job. */
+/** Whether a pending run is still waiting for a parent. */
 export function lacksParents(
   source: Pick<RowSource, 'get'>,
   row: Pick<JobRow, 'uid' | 'job'>,

@@ -1,64 +1,64 @@
-/** The record of who did what, as rows. */
+/** Row types of the audit log. */
 import type { Signed } from '../../jobs/caller.ts';
 import type { Json } from '../../jobs/field-kinds.ts';
 
 /**
- * Lists of their own, so that a program which runs jobs all day pushes out no change. Each has so many rows at most. What is older than
- * `keepAuditMs` of the settings goes sooner.
+ * Maximum rows per list; `keepAuditMs` may drop them sooner. The lists are separate so that frequent runs cannot push
+ * out changes.
  */
 export const AUDIT_MAX = { change: 100_000, run: 200_000, refusal: 50_000 } as const;
 
 export type AuditList = keyof typeof AUDIT_MAX;
 export const AUDIT_LISTS = Object.keys(AUDIT_MAX) as readonly AuditList[];
 
-/** What a change was about, before or after it, in the state's own words. Never a secret. */
+/** The fields of a changed object before or after the change. Never contains a secret. */
 export type Standing = Readonly<Record<string, Json | undefined>>;
 
 /** `audit/<list>/<n>`. */
 export interface AuditRow extends Signed {
   readonly type: 'audit';
-  /** Of the entry. */
+  /** Index of the log entry. */
   readonly index: number;
   /** Logged time. */
   readonly atMs: number;
-  /** A name of the table of operations. */
+  /** An API operation name. */
   readonly operation: string;
-  /** The name of the job, node, limit and so on; '' where there is none. */
+  /** Name of the affected job, node, limit etc., or ''. */
   readonly about: string;
-  /** Absent: not there, or the job tells it by its versions. */
+  /** Absent if the object did not exist, and for jobs, whose versions hold the values. */
   readonly before?: Standing;
   readonly after?: Standing;
-  /** Of a job that was changed: the fields, and the options of its executor behind a point. */
+  /** The changed fields of a job. Executor options appear as `executorConfig.<option>`. */
   readonly fields?: readonly string[];
   readonly run?: string;
-  /** Of calls that were refused beyond those that are noted one by one. */
+  /** Number of refused requests summarised by this row. */
   readonly count?: number;
 }
 
 interface ListEnds {
-  /** Rows from first to next (exclusive) are here. */
+  /** Rows are numbered from `first` to `next` (exclusive). */
   readonly first: number;
   readonly next: number;
-  /** Logged time of the first. */
+  /** Logged time of the first row. */
   readonly sinceMs: number;
 }
 
-/** In the meta row. */
+/** Stored in the meta row. */
 export type AuditCounts = Readonly<Partial<Record<AuditList, ListEnds>>> & {
-  /** The minute in which refusals are counted, by logged time. */
+  /** The current rate-limit window for refusals, in logged time. */
   readonly minute?: {
     readonly untilMs: number;
     readonly noted: number;
-    /** Number of the row that sums up the rest; null: there is no rest. */
+    /** Number of the row that counts the excess refusals, or null if there are none. */
     readonly sum: number | null;
   };
 };
 
-/** Something that `apply` does not see for itself: a refusal, or a change of the servers. */
+/** An audit record of something that `apply` does not see: a refused request or a membership change. */
 export interface Note extends Signed {
   readonly operation: string;
   readonly about: string;
   readonly isRefused?: true;
-  /** So many refusals in one. */
+  /** Number of refusals that this note summarises. */
   readonly count?: number;
 }

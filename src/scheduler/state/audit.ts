@@ -1,5 +1,6 @@
 /**
- * Who did what. `apply` writes it down in the entry that does it, so no leader can lose it and no message more is sent.
+ * The audit log. `apply` writes each record in the entry that makes the change, so a failover cannot lose it and it
+ * costs no extra entry.
  *
  *   audit/change/<n>   first ─── next ◄── a change       audit/run/<n> ◄── a run by hand       audit/refusal/<n> ◄── a refusal
  */
@@ -13,15 +14,15 @@ import { DEFAULT_KEEP_AUDIT_MS } from './settings.ts';
 import type { State } from './state.ts';
 import { dropVersions } from './versions.ts';
 
-/** Rows of a list that one entry drops at most for their age. */
+/** Maximum expired rows that one entry drops per list. */
 const DROPPED_PER_ENTRY = 3;
-/** Of the whole cluster. */
+/** Cluster-wide limit on individually recorded refusals. */
 export const REFUSALS_PER_MINUTE = 60;
 const MINUTE_MS = 60_000;
 
 const OF_RUNS: ReadonlySet<ClientCommand['type']> = new Set<ClientCommand['type']>(['run-job', 'run-jobs', 'stop-run']);
 
-/** Carries out a client's command, and notes what it has changed. */
+/** Applies a client command and records its changes. */
 export function audited(applying: Applying, command: ClientCommand, act: () => Applied): Applied {
   const { state } = applying;
   if (!isAtLevel(state, 8)) return act();
@@ -42,7 +43,7 @@ export function addNotes(applying: Applying, notes: readonly Note[]): Applied {
   return { result: { type: 'noted' }, answer: { type: 'noted' } };
 }
 
-/** Called with every entry; time passes by logged time only. */
+/** Enforces audit retention by logged time. Called for every entry. */
 export function dropOldAudit({ state, loggedMs }: Applying): void {
   const { audit } = state.meta;
   if (audit === undefined) return;
@@ -66,7 +67,9 @@ function dropFirst(state: State, list: AuditList, { first, next }: NonNullable<A
   count(state, { [list]: { first: first + 1, next, sinceMs: following?.atMs ?? 0 } });
 }
 
-/** Gives the number of the row. A full list lets its first go: one entry may add hundreds, so none may wait for later ones. */
+/**
+ * Appends a row and returns its number. A full list drops its oldest row immediately, since one entry may add hundreds.
+ */
 function add({ state, index, loggedMs, signature }: Applying, list: AuditList, done: Done): number {
   const full = state.meta.audit?.[list];
   if (full !== undefined && full.next - full.first >= AUDIT_MAX[list]) dropFirst(state, list, full);
@@ -76,7 +79,7 @@ function add({ state, index, loggedMs, signature }: Applying, list: AuditList, d
   return next;
 }
 
-/** So many of a minute have rows of their own, all others share one. */
+/** Refusals beyond `REFUSALS_PER_MINUTE` share one summary row. */
 function addRefusal(applying: Applying, note: Omit<Note, 'isRefused'>): void {
   const { state, loggedMs } = applying;
   const known = state.meta.audit?.minute;

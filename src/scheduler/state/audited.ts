@@ -1,4 +1,4 @@
-/** What a command of a client has changed, by the rows before it and after it. */
+/** Derives audit records by comparing the rows before and after a client command. */
 import { unreachable } from '../../base/errors.ts';
 import { isSameJson } from '../../base/same-json.ts';
 import { type Job, type ShortJob, shortJob } from '../../jobs/job.ts';
@@ -13,12 +13,12 @@ import { keys } from './row-keys.ts';
 import type { JobRow, NodeRow } from './rows.ts';
 import type { State } from './state.ts';
 
-/** What is noted of a change, beside who and when. */
+/** An audit row without its index and time. */
 export type Done = Omit<AuditRow, 'type' | 'index' | 'atMs'>;
 
 type Jobs = ReadonlyMap<string, JobRow | undefined>;
 
-/** Jobs by name, or the one thing that the command is about. Rows never change, so that holding them costs nothing. */
+/** The affected jobs by name, or the one other affected object. Rows are immutable, so no copy is needed. */
 type Before = { readonly jobs: Jobs } | { readonly thing: Standing | undefined };
 
 export function standingOf(state: State, command: ClientCommand): Before {
@@ -45,7 +45,7 @@ export function changesOf(
       noted.type === 'job' ? [{ operation: operationOf(command), about: noted.job.job.name }] : [],
     );
   const after = thingOf(state, command);
-  // Of a record that has another secret now nothing else may differ.
+  // A record whose secret changed may be equal in every visible field.
   if (command.type !== 'set-record' && isSameJson(before.thing, after)) return [];
   const changed = withoutEqual(before.thing, after);
   return [{ operation: operationOf(command), about: aboutOf(command, result), ...changed }];
@@ -57,7 +57,7 @@ function jobsOf(command: ClientCommand): readonly string[] | undefined {
   return command.type === 'toggle-job' || command.type === 'delete-job' ? [command.name] : undefined;
 }
 
-/** Nothing if the job was put as it is. Its versions have the values. */
+/** Returns nothing if the job is unchanged. The values are kept in the job's versions. */
 function jobChange(name: string, before: JobRow | undefined, after: JobRow | undefined): readonly Done[] {
   if (before === after) return [];
   if (after === undefined) return [{ operation: 'delete', about: name }];
@@ -68,7 +68,7 @@ function jobChange(name: string, before: JobRow | undefined, after: JobRow | und
   return [{ operation: !isSwitch ? 'put' : after.job.disabled ? 'disable' : 'enable', about: name, fields }];
 }
 
-/** In their order in the table of fields; each option of the executor is one. */
+/** Returns the changed fields in table order. Each executor option counts as a field. */
 export function changedFields(before: Job, after: Job): readonly string[] {
   const [left, right]: readonly ShortJob[] = [shortJob(before), shortJob(after)];
   return changedKeys(left, right).flatMap((field) => {
@@ -84,7 +84,7 @@ function changedKeys(left: object = {}, right: object = {}): readonly string[] {
   return [...names].filter((name) => !isSameJson(before.get(name), after.get(name)));
 }
 
-/** Of commands that are about no job. Undefined: there is none. */
+/** Returns the audited fields of the object that the command changes, or undefined if it does not exist. */
 function thingOf(state: State, command: ClientCommand): Standing | undefined {
   switch (command.type) {
     case 'set-limit': {
@@ -122,7 +122,7 @@ function thingOf(state: State, command: ClientCommand): Standing | undefined {
 
 function pauseOf(state: State, of: PauseChange['of']): Standing | undefined {
   const pause = of.type === 'job' ? ownPause(state, of.name) : sharedPause(state, of);
-  // One that was ended in this entry is over.
+  // A pause ended by this entry counts as over.
   if (pause === undefined || isOver(pause, state.meta.loggedMs)) return undefined;
   return { reason: pause.reason, untilMs: pause.untilMs };
 }
@@ -137,14 +137,14 @@ function sharedPause(state: State, of: Exclude<PauseChange['of'], { readonly typ
   return state.pauses.find((pause) => isSameJson(pause.label, label));
 }
 
-/** Or long. */
+/** Fields that are secret or long. */
 const UNSHOWN: ReadonlySet<string> = new Set(['hash', 'sealed', 'closed', 'version', 'earlier']);
 
 function withoutSecrets(value: object): Standing {
   return Object.fromEntries(Object.entries(value).filter(([name]) => !UNSHOWN.has(name))) as Standing;
 }
 
-/** What is the same before and after tells nothing. */
+/** Keeps only the fields that differ. */
 function withoutEqual(before: Standing | undefined, after: Standing | undefined): Pick<Done, 'before' | 'after'> {
   const changed = changedKeys(before, after);
   const only = (standing: Standing) =>
@@ -161,7 +161,7 @@ const OF_RECORD: Readonly<Record<RecordKind, readonly [set: string, remove: stri
   calendar: ['calendar-put', 'calendar-delete'],
 };
 
-/** By its name in the table of operations. */
+/** Returns the command's API operation name. */
 function operationOf(command: ClientCommand): string {
   switch (command.type) {
     case 'run-job':
@@ -187,7 +187,7 @@ function operationOf(command: ClientCommand): string {
     case 'set-settings':
       return 'settings-set';
     case 'note-results':
-    // The rest is told by the rows of jobs, by itself, or not at all.
+    // The rest are audited through their job rows, audit themselves, or are not audited.
     case 'put-job':
     case 'put-jobs':
     case 'toggle-job':

@@ -1,4 +1,4 @@
-/** Batches: runs that one call has made, and how many of them have ended. */
+/** Batches: tracks the runs that one request enqueued, and how many of them have ended. */
 import type { Applying } from './applying.ts';
 import { addLater, removeLater } from './later.ts';
 import { keys } from './row-keys.ts';
@@ -9,26 +9,28 @@ export interface BatchRow {
   readonly type: 'batch';
   readonly job: string;
   readonly createdMs: number;
-  /** Made until now. */
+  /** Runs created so far. */
   readonly runs: number;
   readonly succeeded: number;
-  /** On one node at least. */
+  /** Failed on at least one node. */
   readonly failed: number;
   readonly cancelled: number;
   readonly missed: number;
-  /** All runs of the call are made. */
+  /** All parts of the request have been applied. */
   readonly isWhole: boolean;
-  /** Null: some have not ended. */
+  /** Null while runs are outstanding. */
   readonly endedMs: number | null;
 }
 
-/** After its end a batch can be asked for so long. */
+/** Retention of an ended batch. */
 const KEPT_MS = 7 * 86_400_000;
-/** The parts of one call follow one another. After this time none comes any more: the server that took the call has died, or the job is gone. */
+/**
+ * How long to wait for the remaining parts of a request. After that, the receiving server has died or the job is gone.
+ */
 const CALL_MS = 3_600_000;
 const LETTER = 'm';
 
-/** One for each entry that begins one. */
+/** Creates a batch. Its id comes from the entry's index, so an entry can create only one. */
 export function newBatch({ state, index, loggedMs }: Applying, { job }: JobRow): string {
   const id = `${LETTER}${index.toString(36)}`;
   state.create(keys.batch(id), {
@@ -38,12 +40,12 @@ export function newBatch({ state, index, loggedMs }: Applying, { job }: JobRow):
   return id;
 }
 
-/** In `later/…`, where all others begin with the uid of a job. */
+/** Identifies a batch among the ids in `later/…`; all others start with a job uid and a hyphen. */
 export function isBatch(id: string): boolean {
   return !id.includes('-');
 }
 
-/** Each entry of a call adds the runs that it has made. */
+/** Adds the runs created by one part of the request. */
 export function addToBatch(
   applying: Applying,
   id: string,
@@ -59,7 +61,7 @@ export function addToBatch(
   change(applying, id, { ...row, runs: row.runs + made, isWhole: row.isWhole || isLast });
 }
 
-/** A run has ended, or is deleted with its job. */
+/** Counts a run that has ended or is deleted with its job. */
 export function countInBatch(applying: Applying, { batch, state: end }: RunRow): void {
   const row = batch === undefined ? undefined : applying.state.get<BatchRow>(keys.batch(batch));
   if (batch === undefined || row === undefined) return;
@@ -68,7 +70,7 @@ export function countInBatch(applying: Applying, { batch, state: end }: RunRow):
   change(applying, batch, { ...row, [counted]: row[counted] + 1 });
 }
 
-/** The time of a batch has come: it is forgotten, or no further part of its call is awaited. */
+/** Handles a batch's timer: deletes an ended batch, or stops waiting for further parts. */
 export function endBatchTime(applying: Applying, id: string): void {
   const { state, loggedMs, events } = applying;
   const row = state.get<BatchRow>(keys.batch(id));
@@ -80,7 +82,7 @@ export function endBatchTime(applying: Applying, id: string): void {
   else change(applying, id, { ...row, isWhole: true });
 }
 
-/** Of its row in `later/…`; null: it has none. */
+/** Returns the time of the batch's row in `later/…`, or null if it has none. */
 function timeOf({ isWhole, createdMs, endedMs }: BatchRow): number | null {
   if (!isWhole) return createdMs + CALL_MS;
   return endedMs === null ? null : endedMs + KEPT_MS;

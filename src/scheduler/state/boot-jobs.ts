@@ -1,6 +1,6 @@
 /**
- * Jobs with the schedule `@reboot` run once on each matching node whose machine has started. The entry that opens the session of the
- * node makes their runs, so no leader forgets or repeats one. They wait for the node as other runs do.
+ * `@reboot` jobs run once on each matching node after its machine boots. The entry that opens the node's session
+ * creates the runs, so a failover neither loses nor repeats one. They then wait for a slot like other runs.
  */
 import { partsOfRun } from '../../jobs/ids.ts';
 import type { Job } from '../../jobs/job.ts';
@@ -15,10 +15,10 @@ import { contain } from './quarantine.ts';
 import type { JobRow, NodeRow } from './rows.ts';
 import type { State } from './state.ts';
 
-/** One entry starts all of them. */
+/** Bounded because one entry starts all of them. */
 export const BOOT_JOBS_MAX = 200;
 
-/** Why a job cannot have the schedule. `uid`: of the job, if it is there. */
+/** Returns an error message if the job would exceed `BOOT_JOBS_MAX`. `uid` is set for an existing job. */
 export function tooManyBootJobs(state: State, job: Job, uid: string | undefined): string | undefined {
   if (!startsBy(job).isOnBoot) return undefined;
   const jobs = childrenOf({ state }, BOOT);

@@ -1,6 +1,6 @@
 /**
- * Calendars are records, and keep their last versions: a job goes by the version that it was planned by, until the leader plans it anew.
- * So what was decided stays so, and past times that had moved are still found.
+ * Calendars are records that keep their recent versions. A job uses the version that it was planned with until the
+ * leader replans it, so past decisions stay valid and moved times can still be found.
  */
 import type { Job } from '../../jobs/job.ts';
 import type { Exceptions } from '../../jobs/reading.ts';
@@ -17,18 +17,18 @@ interface Version {
 }
 
 export interface CalendarRecord extends Version {
-  /** Newest first. Absent: there are none. */
+  /** Earlier versions, newest first. */
   readonly earlier?: readonly Version[];
 }
 
-/** Of a time that has moved by an older one, the oldest of these is asked. */
+/** Lookups of a dropped version fall back to the oldest one kept. */
 const EARLIER_MAX = 10;
 
 type Source = Pick<RowSource, 'get'>;
 
 /**
- * The number of a change of calendars: its logged time, or a little later. No two have the same one, also if a calendar is deleted and made
- * again at once.
+ * Returns the version number for a calendar change: its logged time or slightly later. Unique even if a calendar is
+ * deleted and recreated immediately.
  */
 export function nextChange(
   { calendarsChanged = 0 }: Pick<MetaRow, 'calendarsChanged'>,
@@ -38,7 +38,7 @@ export function nextChange(
   return Math.max(loggedMs, calendarsChanged + 1, (known?.version ?? 0) + 1);
 }
 
-/** As it is stored. */
+/** Returns the record to store for a new version. */
 export function nextVersion(
   known: CalendarRecord | undefined,
   { closed }: CalendarRecord,
@@ -54,7 +54,7 @@ function calendarRow(source: Source, name: string): CalendarRecord | undefined {
 }
 
 export function closuresAt(source: Source, name: string, version: number): readonly string[] {
-  // The job was planned when there was no such calendar, whatever one of this name says by now.
+  // The calendar did not exist when the job was planned.
   if (version === 0) return [];
   const row = calendarRow(source, name);
   const versions = row === undefined ? [] : [row, ...(row.earlier ?? [])];
@@ -63,7 +63,7 @@ export function closuresAt(source: Source, name: string, version: number): reado
 
 type CalendarFields = Pick<Job, 'calendars' | 'blackout'>;
 
-/** A job comes or goes, with the calendars that it names. */
+/** Updates the reference counts of a job's calendars when it is added or removed. */
 export function countCalendars(state: Pick<State, 'meta'>, job: CalendarFields, change: 1 | -1): void {
   const names = calendarsOf(job);
   if (names.length === 0) return;
@@ -80,12 +80,12 @@ export function isCalendarNamed({ calendarJobs = {} }: Pick<MetaRow, 'calendarJo
   return Object.hasOwn(calendarJobs, name);
 }
 
-/** All that say when the job does not run. */
+/** Returns the names of the job's calendars, including blackout calendars. */
 export function calendarsOf({ calendars, blackout }: CalendarFields): readonly string[] {
   return [...new Set([...(calendars ?? []), ...(blackout ?? [])])];
 }
 
-/** 0: there is no such calendar. */
+/** Returns each calendar's current version, or 0 if it does not exist. */
 export function versionsNow(source: Source, names: readonly string[]): NonNullable<Exceptions['calendars']> {
   return Object.fromEntries(names.map((name) => [name, calendarRow(source, name)?.version ?? 0]));
 }
@@ -96,7 +96,7 @@ export function isOutdated(source: Source, { calendars = {} }: Exceptions = {}):
   return Object.entries(calendars).some(([name, version]) => now[name] !== version);
 }
 
-/** What a put says of a job that names a calendar which is not there; undefined: it names none such. */
+/** Returns an error message if the job refers to a missing calendar. */
 export function unknownCalendar(source: Source, job: CalendarFields): string | undefined {
   const name = calendarsOf(job).find((candidate) => calendarRow(source, candidate) === undefined);
   return name && `there is no calendar '${name}': carillon calendar put ${name} FILE makes one`;

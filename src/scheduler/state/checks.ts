@@ -1,16 +1,20 @@
 /**
- * Times at which `apply` looks at a job again: promises that no run has kept yet, and the end of an hour with too many messages. All of
- * a job stand in one row, under the earliest time. `apply` finds it by the status of the job, the leader by its key.
+ * Timed checks of a job: SLA deadlines that no run has met yet, long waits, and the end of a throttled notification
+ * hour. A job's checks share one row, keyed by the earliest time. `apply` finds it through the job's status, the leader
+ * by scanning keys.
  *
- *   a time is due ─► check/<ms>/<uid> ─┬─ a run keeps the promise: gone
- *                                      └─ its time has come: the promise is broken
+ *   a time is due ─► check/<ms>/<uid> ─┬─ a run meets the deadline: removed
+ *                                      └─ the deadline passes: a notification is sent
  */
 import { patchStatus, statusRow } from './applying.ts';
 import type { Check, CheckRow } from './message-rows.ts';
 import { keys } from './row-keys.ts';
 import type { State } from './state.ts';
 
-/** Promises that end nearer together than this part of their duration are one: a job that fails each second has few. */
+/**
+ * Deadlines closer together than this fraction of their duration are merged, so a job that fails every second has few
+ * checks.
+ */
 const NEAR_SHARE = 1 / 100;
 
 export function addCheck(state: State, uid: string, check: Check): void {
@@ -20,7 +24,7 @@ export function addCheck(state: State, uid: string, check: Check): void {
   if (!checks.some(isNear)) store(state, uid, [...checks, check]);
 }
 
-/** Takes out those that `isOver` names, and gives them. */
+/** Removes and returns the checks that match `isOver`. */
 export function takeChecks(state: State, uid: string, isOver: (check: Check) => boolean): readonly Check[] {
   const checks = checksOf(state, uid);
   const over = checks.filter(isOver);

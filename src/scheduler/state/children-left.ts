@@ -1,6 +1,6 @@
 /**
- * A success may start a thousand children, and many successes come together. An entry starts some of the children, and a row keeps the
- * rest for later entries, which the leader proposes one after another. So no entry takes long, and a new leader goes on.
+ * Deferred child starts. A run may trigger a thousand children, so an entry starts only some and stores the rest in a
+ * row. The leader proposes further entries one at a time, which keeps each entry short and survives failover.
  *
  *   a run succeeds ─► the first children ─► trigger/<n> ─► start-children ─► start-children ─► gone
  */
@@ -12,16 +12,16 @@ import { keys } from './row-keys.ts';
 import type { JobRow } from './rows.ts';
 import type { State } from './state.ts';
 
-/** `trigger/<n>`: children that are still to start after a run. Known from level 9 on. */
+/** `trigger/<n>`: children still to be started after a run. Since feature level 9. */
 export interface TriggerRow {
   readonly type: 'trigger';
-  /** The run that they follow. */
+  /** The parent's run. */
   readonly ended: Arrival;
-  /** uids. */
+  /** Job uids. */
   readonly children: readonly string[];
 }
 
-/** In the meta row. */
+/** Stored in the meta row. */
 export interface TriggerCounts {
   readonly first: number;
   readonly next: number;
@@ -29,7 +29,7 @@ export interface TriggerCounts {
 
 const STARTED_PER_ENTRY = 50;
 
-/** Rows that are left. */
+/** Returns the number of trigger rows. */
 export function triggersLeft({ meta }: Pick<State, 'meta'>): number {
   return meta.triggers === undefined ? 0 : meta.triggers.next - meta.triggers.first;
 }
@@ -38,7 +38,7 @@ export function mayStartChild({ state, work }: Applying): boolean {
   return work.children < STARTED_PER_ENTRY || !isAtLevel(state, 9);
 }
 
-/** Before a child starts that must not overlap, `apply` looks at its open runs. */
+/** Charges a child to the entry's budget, including the active runs that its overlap check examines. */
 export function countChild({ state, work }: Applying, { uid, job }: JobRow): void {
   work.children += 1 + (isOneAtATime(job) ? statusRow(state, uid).openRuns : 0);
 }
@@ -49,7 +49,7 @@ export function leaveTrigger({ state }: Applying, ended: Arrival, children: read
   state.meta = { ...state.meta, triggers: { first, next: next + 1 } };
 }
 
-/** `start` gives the children that this entry does not start any more. */
+/** Processes trigger rows in order. `start` returns the children that did not fit into this entry. */
 export function workOffTriggers({ state }: Applying, start: (trigger: TriggerRow) => readonly string[]): void {
   while (triggersLeft(state) > 0) {
     const { first, next } = state.meta.triggers as TriggerCounts;

@@ -1,6 +1,6 @@
 /**
- * Which jobs are whose children. A job names its parent; the parent's status row lists its children. An ephemeral parent
- * goes with its first success while its children stay: then the list waits under its name for the next job of that name.
+ * Parent-child links between jobs. A job refers to its parents by name, and a parent's status row lists its children.
+ * When an ephemeral parent is deleted, its list is kept under its name for the next job of that name.
  */
 import type { Job } from '../../jobs/job.ts';
 import { startsBy } from '../../jobs/starts-by.ts';
@@ -34,28 +34,28 @@ export function detachFromParent(applying: Applying, row: Pick<JobRow, 'uid' | '
   }
 }
 
-/** A job of this name is new: what was left by the last one is taken out. */
+/** Removes and returns the children left by an earlier job of this name. */
 export function adoptOrphans({ state }: Applying, name: string): readonly string[] {
   const orphans = orphansOf(state, name);
   keepOrphans(state, name, []);
   return orphans.length === 0 ? NEW_STATUS.children : orphans;
 }
 
-/** The job of this name goes. */
+/** Keeps the children of a deleted job under its name. */
 export function leaveChildren({ state }: Applying, name: string, children: readonly string[]): void {
   keepOrphans(state, name, children);
 }
 
-/** Jobs above one that a put looks at. Known from level 9 on. */
+/** Maximum number of ancestors that a put examines. Since feature level 9. */
 const ABOVE_MAX = 1_000;
 
 /**
- * Why a job may not have its parents: it would be above itself. By name, for a job that is not there yet may have children that wait for
- * it.
+ * Returns an error message if the job's parents would form a cycle. Works by name, because a new job may already have
+ * orphaned children.
  */
 export function ringAbove(state: State, job: Job): string | undefined {
   const isBounded = isAtLevel(state, 9);
-  /** Each with the child through which it was found. */
+  /** Maps each ancestor to the child through which it was found. */
   const above = new Map(startsBy(job).parents.map((parent) => [parent, job.name]));
   for (const one of above.keys()) {
     if (one === job.name) return `descends from '${job.name}' itself${isBounded ? `: ${ringText(above, one)}` : ''}`;
@@ -67,7 +67,7 @@ export function ringAbove(state: State, job: Job): string | undefined {
   return undefined;
 }
 
-/** Such as `a → b → c → a`: each starts the next. */
+/** Formats a cycle as `a → b → c → a`, where each job starts the next. */
 function ringText(childOf: ReadonlyMap<string, string>, name: string): string {
   const ring = [name];
   do ring.push(childOf.get(ring.at(-1) as string) as string);
@@ -91,7 +91,7 @@ function keepChildren({ state }: Applying, parent: string, children: readonly st
   else patchStatus(state, name.uid, { children });
 }
 
-/** Never empty in a row. There are seldom any, and the count saves each new job a look at the disk. */
+/** Orphans are rare, and checking their count first saves a disk read for each new job. */
 function orphansOf(state: State, name: string): readonly string[] {
   if (state.meta.orphans === 0) return [];
   return state.get<OrphansRow>(keys.orphans(name))?.children ?? [];

@@ -1,6 +1,6 @@
 /**
- * What an entry asks the state machine to do. Time is stamped, never read: `nowMs` is the leader's wall clock and
- * `nextMs` what it computed. Encoded as JSON with type and version; a server that meets one it does not know stops.
+ * Commands: the payload of log entries. `apply` never reads a clock: `nowMs` is the leader's time and `nextMs` is
+ * computed by the leader. Commands are encoded as versioned JSON, and a server stops at one that it does not know.
  */
 import type { Finish } from '../../jobs/execution.ts';
 import type { FireReason } from '../../jobs/fire.ts';
@@ -21,15 +21,15 @@ import type { RestoreStep } from './restore-rows.ts';
 import type { ClusterSettings } from './settings.ts';
 import type { ClusterShortage } from './shortage.ts';
 
-/** A node in its session: what is meant for another session is not done. */
+/** A node and its session. An assignment for an outdated session is ignored. */
 export interface Target {
   readonly node: string;
   readonly session: number;
 }
 
 /**
- * One link of a job's cursor chain: every instant in (previousMs, lastMs] is accounted for by it, and nextMs is the
- * first instant after. `run` names one instant (first = last).
+ * One link of a job's cursor chain. It accounts for every scheduled time in (previousMs, lastMs], and nextMs is the
+ * first time after that. A `run` link covers exactly one time.
  */
 export interface FireItem {
   readonly uid: string;
@@ -41,19 +41,19 @@ export interface FireItem {
   readonly nextMs: number | null;
   readonly plan: 'run' | 'skipped' | 'missed';
   readonly reason: FireReason;
-  /** Of a `run`; empty: it waits for a place. */
+  /** For a `run` link; empty if the run must wait for a slot. */
   readonly targets: readonly Target[];
-  /** Why it has none; known from level 4 on. */
+  /** Why there are no targets. Since feature level 4. */
   readonly lack?: Lack;
-  /** By when a run must have succeeded, where the job says so by a time of day; known from level 7 on. */
+  /** The success deadline, if the job specifies it as a time of day. Since feature level 7. */
   readonly succeedByMs?: number;
-  /** Of a job that waits for others at its times: the beginning of that day on its clock. Known from level 9 on. */
+  /** For a scheduled job with parents: the start of that day in the job's time zone. Since feature level 9. */
   readonly dayStartMs?: number;
-  /** Of a run whose jitter is not over when its job is edited: it is delayed until then. Known from level 9 on. */
+  /** Delays the run until its jitter ends, if the job was edited before then. Since feature level 9. */
   readonly beginsMs?: number;
 }
 
-/** What ends a job's present generation: the rest of its chain up to now, and the first instant after that. */
+/** Closes a job's current generation: the remaining links up to now, and the next scheduled time. */
 export interface Closing {
   readonly uid: string;
   readonly generation: number;
@@ -63,44 +63,44 @@ export interface Closing {
   readonly nextMs: number | null;
 }
 
-/** How a job's new generation starts. */
+/** Opens a job's new generation. */
 export interface Opening extends Reading {
   readonly nextMs: number | null;
-  /** Times after it are due, though the job is put later; known from level 9 on. Absent: those after the put. */
+  /** Times after this are due even if they precede the put. Defaults to the time of the put. Since feature level 9. */
   readonly fromMs?: number;
 }
 
-/** A job as it is to be, with what only the leader can say. */
+/** A job definition with the fields that the leader adds. */
 export interface JobPut {
   readonly job: ShortJob;
-  /** Of the job that has the name now; null when nobody has it. */
+  /** Closes the existing job of this name; null if there is none. */
   readonly closing: Closing | null;
   readonly opening: Opening;
-  /** For `runoncreate`; null: no run. */
+  /** Targets of the `runoncreate` run, or null for no run. */
   readonly firstRun: readonly Target[] | null;
-  /** See `WantedJob`. */
+  /** See `Expecting`. */
   readonly expectedIndex?: number | null;
 }
 
-/** A job that stays as it is, and is planned by newer zone data or calendars. */
+/** Replans an unchanged job with newer time zone data or calendars. */
 export interface Replan {
   readonly closing: Closing;
   readonly opening: Opening;
 }
 
-/** Where a past time lies in the record of its job. */
+/** The position of a backfilled time within the job's fire history. */
 export interface FillPlace {
-  /** The stretch that holds it, as the leader saw it. */
+  /** The range that contains the time, as the leader saw it. */
   readonly firstMs: number;
   readonly count: number;
-  /** The instants of the stretch before the time, and after it. */
+  /** The parts of the range before and after the time. */
   readonly before: { readonly lastMs: number; readonly count: number } | null;
   readonly after: { readonly firstMs: number; readonly count: number } | null;
 }
 
 export interface AssignItem {
   readonly run: string;
-  /** Null for a run that waits as a whole; else the target that is tried again. */
+  /** The target to retry, or null for a whole run. */
   readonly ordinal: number | null;
   readonly targets: readonly Target[];
 }
@@ -108,7 +108,7 @@ export interface AssignItem {
 export type Command =
   | { readonly type: 'genesis'; readonly nowMs: number; readonly cluster: string; readonly settings: ClusterSettings }
   | ({ readonly type: 'put-job'; readonly nowMs: number; readonly request: RequestKey } & JobPut)
-  /** Each is judged by itself, in this order; known from level 3 on. */
+  /** Each put is applied independently, in order. Since feature level 3. */
   | {
       readonly type: 'put-jobs';
       readonly nowMs: number;
@@ -127,7 +127,7 @@ export type Command =
       readonly nowMs: number;
       readonly request: RequestKey;
       readonly name: string;
-      /** What the job is to be, and may be already; absent at level 1, where it becomes what it is not. */
+      /** The desired value. Absent at feature level 1, where the command flips the flag. */
       readonly disabled?: boolean;
       readonly closing: Closing;
       readonly opening: Opening;
@@ -140,18 +140,18 @@ export type Command =
       readonly uid: string;
       readonly requestId: string;
       readonly targets: readonly Target[];
-      /** Known from level 4 on. */
+      /** Since feature level 4. */
       readonly change?: RunChange;
-      /** Of a backfill; known from level 4 on. */
+      /** The time that a backfill covers. Since feature level 4. */
       readonly scheduledAtMs?: number;
-      /** Of a backfill for a time that has an outcome; known from level 7 on. */
+      /** Set for a backfill of a time that already has an outcome. Since feature level 7. */
       readonly place?: FillPlace;
-      /** A message or a call of a webhook starts the run; known from level 9 on. */
+      /** The run was triggered by a NATS message or a webhook. Since feature level 9. */
       readonly isEvent?: true;
-      /** Known from level 9 on. */
+      /** Since feature level 9. */
       readonly terms?: RunTerms;
     }
-  /** Some of the runs of a batch. Known from level 9 on. */
+  /** One part of a batch. Since feature level 9. */
   | ({
       readonly type: 'run-jobs';
       readonly nowMs: number;
@@ -159,9 +159,9 @@ export type Command =
       readonly uid: string;
       readonly requestId: string;
     } & ManyRuns)
-  /** Known from level 3 on. */
+  /** Since feature level 3. */
   | { readonly type: 'stop-run'; readonly nowMs: number; readonly request: RequestKey; readonly run: string }
-  /** A node gets no new work, or gets it again; known from level 4 on. */
+  /** Stops or resumes assigning work to a node. Since feature level 4. */
   | {
       readonly type: 'drain-node';
       readonly nowMs: number;
@@ -169,9 +169,9 @@ export type Command =
       readonly node: string;
       readonly isDrained: boolean;
     }
-  /** Known from level 4 on. */
+  /** Since feature level 4. */
   | ({ readonly type: 'set-pause'; readonly nowMs: number; readonly request: RequestKey } & PauseChange)
-  /** Who asks mends what is wrong with the job; null: nobody does any more. Known from level 9 on. */
+  /** Acknowledges a job's problem until `untilMs`; null clears the acknowledgement. Since feature level 9. */
   | {
       readonly type: 'take-job';
       readonly nowMs: number;
@@ -179,32 +179,32 @@ export type Command =
       readonly name: string;
       readonly untilMs: number | null;
     }
-  /** Known from level 10 on. */
+  /** Since feature level 10. */
   | { readonly type: 'unquarantine-job'; readonly nowMs: number; readonly request: RequestKey; readonly name: string }
-  /** Known from level 4 on. */
+  /** Since feature level 4. */
   | ({ readonly type: 'set-limit'; readonly nowMs: number; readonly request: RequestKey } & LimitChange)
-  /** Known from level 8 on. */
+  /** Since feature level 8. */
   | ({ readonly type: 'set-record'; readonly nowMs: number; readonly request: RequestKey } & RecordChange)
-  /** Known from level 8 on. */
+  /** Since feature level 8. */
   | { readonly type: 'note'; readonly nowMs: number; readonly request: RequestKey; readonly notes: readonly Note[] }
-  /** Counters of jobs from elsewhere; known from level 8 on. */
+  /** Imports job counters from another scheduler. Since feature level 8. */
   | {
       readonly type: 'note-results';
       readonly nowMs: number;
       readonly request: RequestKey;
       readonly results: readonly EarlierResults[];
     }
-  /** Known from level 8 on. */
+  /** Since feature level 8. */
   | { readonly type: 'forget-runs'; readonly nowMs: number; readonly request: RequestKey; readonly name: string }
-  /** Known from level 8 on. */
+  /** Since feature level 8. */
   | ({ readonly type: 'restore'; readonly nowMs: number; readonly request: RequestKey } & RestoreStep)
-  /** Nothing is changed: but whoever asked is told so, and a late copy of the call must not do it after all. */
+  /** Records a refusal, so that a late copy of the request cannot succeed after the client was told that it failed. */
   | {
       readonly type: 'refuse';
       readonly nowMs: number;
       readonly request: RequestKey;
       readonly name: string;
-      /** Of the job that had the name; null when nobody had it. */
+      /** The job that had this name, or null if there was none. */
       readonly uid: string | null;
       readonly message: string;
     }
@@ -216,17 +216,17 @@ export type Command =
     }
   | { readonly type: 'fire'; readonly nowMs: number; readonly items: readonly FireItem[] }
   | { readonly type: 'assign'; readonly nowMs: number; readonly items: readonly AssignItem[] }
-  /** The time of these delayed runs, or of keys of runs, has come. Known from level 9 on. */
+  /** Fires the timers of these delayed runs, run keys or batches. Since feature level 9. */
   | { readonly type: 'end-delays'; readonly nowMs: number; readonly ids: readonly string[] }
-  /** What waited longer than it may. */
+  /** Waits that have passed their deadline. */
   | {
       readonly type: 'expire';
       readonly nowMs: number;
       readonly waits: readonly { run: string; ordinal: number | null; lack?: Lack }[];
-      /** They were open in a backup, and end whatever their time is. Known from level 8 on. */
+      /** The waits come from a backup and end regardless of their deadline. Since feature level 8. */
       readonly isRestored?: true;
     }
-  /** Nothing of the backup is open any more. Known from level 8 on. */
+  /** All runs that were active in the backup have been ended. Since feature level 8. */
   | { readonly type: 'end-restore'; readonly nowMs: number }
   | { readonly type: 'finish'; readonly nowMs: number; readonly finishes: readonly Finish[] }
   | {
@@ -239,19 +239,19 @@ export type Command =
       readonly tags: Readonly<Record<string, string>>;
       readonly slots: number;
       readonly version: string;
-      /** Absent: 1. */
+      /** Defaults to 1. */
       readonly knownLevel?: number;
       readonly address: string;
-      /** Known from level 7 on. */
+      /** Since feature level 7. */
       readonly executors?: readonly string[];
-      /** Known from level 9 on. */
+      /** Since feature level 9. */
       readonly machine?: MachineStart;
-      /** As in `NodeFacts`. Known from level 9 on. */
+      /** See `NodeFacts`. Since feature level 9. */
       readonly outlivedMs?: number;
-      /** As in `NodeFacts`. Known from level 9 on. */
+      /** See `NodeFacts`. Since feature level 9. */
       readonly via?: string;
     }
-  /** Which executors the node of an open session has now. Known from level 7 on. */
+  /** Updates the executors of an open session. Since feature level 7. */
   | {
       readonly type: 'note-executors';
       readonly nowMs: number;
@@ -264,12 +264,15 @@ export type Command =
       readonly nowMs: number;
       readonly node: string;
       readonly session: number;
-      /** The node has said that it leaves; else it is given up. */
+      /** True if the node left gracefully, false if it timed out. */
       readonly hasLeft: boolean;
     }
-  /** Agents and removed servers that have been gone for long. */
+  /** Removes long-absent agents and removed servers from the registry. */
   | { readonly type: 'forget-nodes'; readonly nowMs: number; readonly nodes: readonly Target[] }
-  /** Every server knows this feature level; `version` is that of one which does. `sinceMs`: logged time at which its leader began. */
+  /**
+   * Every server supports `level`, and `version` is one build that does. `sinceMs` is the logged time when the leader
+   * took office.
+   */
   | {
       readonly type: 'raise-level';
       readonly nowMs: number;
@@ -277,59 +280,66 @@ export type Command =
       readonly version: string;
       readonly sinceMs?: number;
     }
-  /** How little room the servers have on their disks; null: enough. */
+  /** Records low disk space on the servers; null clears it. */
   | { readonly type: 'note-shortage'; readonly nowMs: number; readonly shortage: ClusterShortage | null }
-  /** What the rules of the leader's server want to be told. This one and the next two are known from level 7 on. */
+  /**
+   * The subscriptions of the leader's notification rules. This command and the next two exist since feature level 7.
+   */
   | { readonly type: 'note-wishes'; readonly nowMs: number; readonly wishes: readonly Wish[] }
-  /** What came of messages, by their keys. `undelivered`: who has not received it; null: nobody knows. */
+  /**
+   * Delivery results by notification key. `undelivered` lists the channels that failed, or is null if the result is
+   * unknown.
+   */
   | {
       readonly type: 'settle-messages';
       readonly nowMs: number;
       readonly settled: readonly { readonly key: string; readonly undelivered: readonly Undelivered[] | null }[];
     }
-  /** The time of these checks has come, and these runs take longer than `limitMs`. */
+  /** These checks are due, and these runs have exceeded `limitMs`. */
   | {
       readonly type: 'check-times';
       readonly nowMs: number;
       readonly checks: readonly string[];
       readonly slow: readonly { readonly run: string; readonly limitMs: number }[];
-      /** Jobs that must not run now: nobody is told that their runs wait. Known from level 9 on. */
+      /** Jobs in a blackout, whose waiting runs cause no notification. Since feature level 9. */
       readonly held?: readonly string[];
     }
-  /** `version`: of the zone data by which all next times are planned from now on; once no job is left. Known from level 7 on. */
+  /** Replans jobs. `version` is the time zone data version, sent once all jobs are replanned. Since feature level 7. */
   | {
       readonly type: 'renew-zones';
       readonly nowMs: number;
       readonly jobs: readonly Replan[];
       readonly version?: string;
-      /** The same of calendars: the index of their last change. Known from level 9 on. */
+      /** Likewise for calendars: the number of their last change. Since feature level 9. */
       readonly calendars?: number;
     }
-  /** Starts more of the children that earlier entries have left; known from level 9 on. */
+  /** Starts more of the children that earlier entries deferred. Since feature level 9. */
   | { readonly type: 'start-children'; readonly nowMs: number }
   /** Removes more rows of a deleted job. */
   | { readonly type: 'purge'; readonly nowMs: number; readonly uid: string };
 
-/** What a client has asked for. */
+/** A command that carries a client request. */
 export type ClientCommand = Extract<Command, { readonly request: RequestKey }>;
 
-/** So that one command neither fills an entry nor holds up a server: links, waits or results, and targets in all. */
+/**
+ * Per-command limits on links or waits, targets and results, so that no command overflows an entry or stalls a server.
+ */
 export const COMMAND_ITEMS_MAX = 200;
 export const COMMAND_TARGETS_MAX = 1_000;
 export const FINISHES_MAX = 100;
 
-/** 2: jobs without what is at its default. */
+/** Version 2 omits job fields that have their default value. */
 const COMMAND_VERSION = 2;
 
 export function encodeCommand(command: Command): Uint8Array {
   const text = JSON.stringify([COMMAND_VERSION, command]);
-  // In memory of its own, since the log keeps it: small buffers else share a piece of 64 KiB, and one of them keeps it all.
+  // Unpooled because the log retains the buffer: a small pooled buffer would pin a whole 64 KiB slab.
   const bytes = Buffer.allocUnsafeSlow(Buffer.byteLength(text));
   bytes.write(text);
   return bytes;
 }
 
-/** Throws for a command of a version or type that this server does not know: it must stop, never skip. */
+/** Throws for an unknown version: the server must stop, never skip a command. */
 export function decodeCommand(data: Uint8Array): Command {
   const text = Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString('utf8');
   const [version, command] = JSON.parse(text) as [number, Command];

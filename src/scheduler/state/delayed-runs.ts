@@ -1,6 +1,5 @@
 /**
- * Runs that begin at a time which their caller has named. Their job has a list of them beside that of its open runs, so that nothing
- * that is due looks at them, however many there are.
+ * Delayed runs. A job lists them separately from its active runs, so their number does not slow down overlap checks.
  */
 import { partsOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
@@ -11,7 +10,7 @@ import { keys } from './row-keys.ts';
 import type { RunRow } from './rows.ts';
 import { NEVER_MS } from './start-by.ts';
 
-/** Puts the run among the open ones of its job. It waits for nothing yet. */
+/** Moves a delayed run to its job's active runs. The caller creates its wait. */
 export function endDelay(applying: Applying, before: RunRow): RunRow {
   const { state, loggedMs } = applying;
   const { id, beginsMs = 0 } = before;
@@ -31,7 +30,7 @@ export function endDelay(applying: Applying, before: RunRow): RunRow {
     backfills: backfills + (before.cause === CAUSE.backfill ? 1 : 0),
   });
   if (before.request !== undefined) listAside(applying, before.request);
-  // Of a run that has waited for its turn: now.
+  // A run that waited in a serial queue has no start time of its own.
   const begunMs = beginsMs === NEVER_MS ? loggedMs : beginsMs;
   const run: RunRow = { ...before, state: 'pending', beginsMs: begunMs, newer: null, older: openHead };
   state.put(keys.run(uid, key), run);
@@ -44,7 +43,7 @@ export function putOff(applying: Applying, { id, beginsMs = 0 }: RunRow, untilMs
   patchRun(applying.state, ...partsOfRun(id), { beginsMs: untilMs });
 }
 
-/** The job of the run is deleted, and the run with it. */
+/** Removes a delayed run of a deleted job. */
 export function dropDelayed(applying: Applying, { id, beginsMs = 0, request }: RunRow): void {
   removeLater(applying, id, beginsMs);
   if (request !== undefined) forgetAside(applying, request);

@@ -1,4 +1,4 @@
-/** Delayed runs begin to wait for a place, keys are free again and batches are forgotten: their time has come. */
+/** Handles due timers: delayed runs start waiting for a slot, run keys are released and batches expire. */
 import { partsOfRun } from '../../jobs/ids.ts';
 import { isOneAtATime } from '../../jobs/job.ts';
 import { CAUSE } from '../../jobs/run.ts';
@@ -16,7 +16,10 @@ import { endTime, isKey } from './run-keys.ts';
 import { enterLine } from './run-lines.ts';
 import { NEVER_MS } from './start-by.ts';
 
-/** A run that another one still forbids is looked at again so much later, and after a tenth of its wait: each look is an entry. */
+/**
+ * A blocked run is rechecked after this delay or a tenth of its age, whichever is longer, since each check costs an
+ * entry.
+ */
 const AGAIN_MS = 1_000;
 const AGAIN_SHARE = 0.1;
 
@@ -28,7 +31,7 @@ export function endDelays(applying: Applying, ids: readonly string[]): void {
   applying.events.push({ type: 'delays-ended' });
 }
 
-/** Two leaders may both say that the time has come: the first one counts. */
+/** Ends a run's delay. Two leaders may both propose this; the first wins. */
 function begin(applying: Applying, id: string): void {
   const { state, loggedMs, events } = applying;
   const [uid, key] = partsOfRun(id);
@@ -37,14 +40,14 @@ function begin(applying: Applying, id: string): void {
   const atMs = run?.state === 'delayed' && job !== undefined ? (run.beginsMs ?? 0) : null;
   if (job === undefined || run === undefined || atMs === null || atMs > loggedMs)
     return void events.push({ type: 'later', id, atMs });
-  // The cluster of the backup may have run it.
+  // The cluster that made the backup may have run it.
   if (atMs <= (state.meta.restored?.untilMs ?? 0)) return endRun(applying, endDelay(applying, run), 'missed', RESTORED);
   const againMs = loggedMs + Math.max(AGAIN_MS, Math.floor(AGAIN_SHARE * (loggedMs - run.createdMs)));
   const isGathered = run.cause === CAUSE.event && run.change?.node === undefined;
-  // It gathers further events meanwhile.
+  // The run keeps gathering events meanwhile.
   if (isGathered && isForbidden(state, job))
     return putOff(applying, run, Math.max(loggedMs + (job.job.gatherMs ?? 0), againMs));
-  // An edit of its job has made it while its jitter was not over.
+  // A scheduled run is delayed if its job was edited during the jitter.
   const isScheduled = run.cause === CAUSE.schedule && run.line === undefined;
   if (isScheduled && isOneAtATime(job.job) && statusRow(state, uid).queued !== null)
     return putOff(applying, run, againMs);
@@ -52,7 +55,7 @@ function begin(applying: Applying, id: string): void {
   const isInLine = run.line !== undefined && isAtLevel(state, 10);
   const isReplacing = isGathered && !isInLine && job.job.concurrency === 'replace';
   if ((isScheduled || isReplacing) && makeWay(applying, job)) {
-    // As it is now: a run that was stopped may have given its turn to a neighbour of this one.
+    // Reread the row: cancelling a run may have changed this run's list neighbours.
     endDelay(applying, runRow(state, id));
     patchStatus(state, uid, { queued: key });
     return void patchRun(state, uid, key, { reason: 'overlap' });

@@ -1,4 +1,4 @@
-/** Where a run that has ended stands from now on: in the ledger of its job, in the lists of ended runs, in the status of the job. */
+/** Records an ended run in its job's fire history, finished-run lists and status. */
 import type { FireReason } from '../../jobs/fire.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
@@ -15,7 +15,7 @@ import { ledgerTimeOf } from './triggers.ts';
 
 type Ended = RunRow & { readonly finishedMs: number; readonly reason: FireReason };
 
-/** What its first attempt has begun has an outcome since then. */
+/** Resolves the fire of a run that never started. A started run's fire was resolved by its first attempt. */
 export function recordOutcome(applying: Applying, uid: string, run: Ended): void {
   const { state: end, hasStarted, reason } = run;
   const isStoppedUnbegun = !hasStarted && (end === 'cancelled' || (end !== 'missed' && isAtLevel(applying.state, 5)));
@@ -27,7 +27,7 @@ export function recordOutcome(applying: Applying, uid: string, run: Ended): void
   if (run.isFilling === true) endFill(applying, uid, run);
 }
 
-/** Takes it out of the list of open runs, and lets old ones go. */
+/** Moves the run from the active list to the finished list, and applies retention. */
 export function listAsEnded(applying: Applying, job: JobRow, run: Ended): StatusRow {
   const { state } = applying;
   const { finishedMs, state: end } = run;

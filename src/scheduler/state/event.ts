@@ -1,6 +1,6 @@
 /**
- * What the state machine says has happened. The leader's picture follows the rows by these alone: whatever changes what is due,
- * waits, is open or is registered needs its event. Replay emits none, and a new leader reads the rows.
+ * Events emitted by `apply`. The leader's cache follows the rows through these alone, so every change to due jobs,
+ * waits, open executions or nodes needs an event. A new leader reads the rows instead of past events.
  */
 
 import type { ExecutionOutcome } from '../../jobs/execution.ts';
@@ -10,10 +10,10 @@ import type { FinishedRun, Result } from './intent.ts';
 import type { WaitRow } from './rows.ts';
 
 export type StateEvent =
-  /** The job's next instant is this now (also after a refused fire, so that it is planned anew). */
+  /** The job's next scheduled time. Also emitted after a rejected fire, so that the leader plans it again. */
   | { readonly type: 'due-moved'; readonly uid: string; readonly nextMs: number | null }
   | { readonly type: 'job-deleted'; readonly uid: string; readonly name: string; readonly hasOpenRuns: boolean }
-  /** A stretch got this outcome; `open` ones come again when they are resolved. */
+  /** A range of scheduled times has an outcome. An `open` fire is emitted again when it is resolved. */
   | {
       readonly type: 'fired';
       readonly uid: string;
@@ -21,11 +21,11 @@ export type StateEvent =
       readonly count: number;
       readonly outcome: FireOutcome;
       readonly reason: FireReason;
-      /** A parent has succeeded; no schedule names the instant. */
+      /** Triggered by a parent instead of a schedule. */
       readonly isTrigger?: true;
     }
   | { readonly type: 'waiting'; readonly wait: WaitRow }
-  /** A run begins then; null: it has begun, or never will. */
+  /** A timer in `later/…` is set to `atMs`, or removed if that is null. */
   | { readonly type: 'later'; readonly id: string; readonly atMs: number | null }
   /** An `end-delays` was applied. */
   | { readonly type: 'delays-ended' }
@@ -35,7 +35,7 @@ export type StateEvent =
       readonly execution: string;
       readonly node: string;
       readonly session: number;
-      /** Of the entry: who led then has proposed it. */
+      /** The entry's term, which identifies the leader that proposed it. */
       readonly term: number;
     }
   | {
@@ -46,9 +46,9 @@ export type StateEvent =
       readonly latenessMs: number | null;
       readonly reason: string;
     }
-  /** It is to end, and must not begin any more. */
+  /** The execution must be killed, or must not start. */
   | { readonly type: 'stopped'; readonly execution: string; readonly node: string }
-  /** A finish for an execution that is unknown or has ended already: let the node forget it. */
+  /** A result for an unknown or already finished execution. The node may discard it. */
   | { readonly type: 'late-finish'; readonly execution: string }
   | {
       readonly type: 'run-ended';
@@ -57,26 +57,26 @@ export type StateEvent =
       readonly state: RunState;
       readonly reason: string;
       /**
-       * For those who wait for it: when they hear of it, the run may be trimmed, or its job deleted. Null: it is too large to be read for
-       * nobody (`large-run.ts`), and those who wait read its rows.
+       * The final state for waiting clients, since the run or its job may be deleted before they are notified. Null for
+       * a large run (`large-run.ts`), whose rows they read instead.
        */
       readonly finished: FinishedRun | null;
     }
   | { readonly type: 'session-opened'; readonly node: string; readonly boot: number; readonly session: number }
   | { readonly type: 'session-closed'; readonly node: string; readonly session: number; readonly hasLeft: boolean }
-  /** An operator has drained it, or wants it to take work again; or it has other executors. */
+  /** The node was drained or undrained, or its executors changed. */
   | { readonly type: 'node-changed'; readonly node: string }
   | { readonly type: 'node-forgotten'; readonly node: string; readonly name: string }
   | { readonly type: 'purge-left'; readonly uid: string }
   /** A `start-children` was applied; more may be left (`children-left.ts`). */
   | { readonly type: 'children-started' }
-  /** All servers know more than the cluster did. */
+  /** The cluster's feature level was raised. */
   | { readonly type: 'level-raised' }
-  /** A new message has this key. Those that are to be tried again are found by sweeps. */
+  /** A new notification is due. Retries are found by sweeps instead. */
   | { readonly type: 'message-due'; readonly key: string }
-  /** All rows of a backup are here, and what is open among them is to be ended. */
+  /** All rows of a backup have arrived; its active runs must now be ended. */
   | { readonly type: 'restore-complete' }
-  /** It is done: the leader reads all rows anew. */
+  /** The restore has finished, and the leader must reload its cache. */
   | { readonly type: 'restored' }
   /** A step threw and was rolled back. `job` is the name of the job that is now quarantined. */
   | {
@@ -90,7 +90,7 @@ export type StateEvent =
   | { readonly type: 'finish-deferred'; readonly execution: string }
   /** The job was released or deleted. */
   | { readonly type: 'quarantine-ended'; readonly uid: string }
-  /** A client's command was applied; `isStale`: its completion was out of date, complete it anew. */
+  /** A client command was applied. With `isStale` it was outdated, and the leader must build it again. */
   | {
       readonly type: 'answered';
       readonly scope: string;

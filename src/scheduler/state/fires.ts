@@ -1,7 +1,7 @@
 /**
- * The ledger: a job's nominal times and their outcomes, as a list of rows linked from newest to oldest. A row is a
- * stretch of neighbouring instants with equal outcome, reason and generation; open fires stand alone until they are
- * resolved, and fold into their neighbours then.
+ * The fire history: a job's scheduled times and their outcomes, as a doubly linked list of rows. A row covers a range
+ * of consecutive times with the same outcome, reason and generation. An open fire has its own row until it is resolved
+ * and merged with its neighbours.
  *
  *   status.fireHead ─► [open 12:03] ─older─► [ran 11:00…12:02, 63] ─older─► [missed 10:58…10:59, 2] ◄─ status.fireTail
  */
@@ -21,12 +21,15 @@ export interface NewFire {
   readonly isTrigger?: true;
 }
 
-/** Of a job: one that overruns has `ran` and `skipped: overlap` in turns, and so a row for each of its times. */
+/**
+ * Maximum rows per job. A job that overruns alternates between `ran` and `skipped: overlap`, and needs a row for every
+ * time.
+ */
 const ROWS_MAX = 20_000;
-/** Rows dropped at most with each new fire once they are older than `keep-fires`, or too many. */
+/** Maximum rows that each new fire drops for exceeding `keep-fires` or `ROWS_MAX`. */
 const EXPIRED_ROWS_PER_FIRE = 2;
 
-/** Adds what comes after the newest row; folds it in where it can. */
+/** Appends a fire, merging it into the newest row if possible. */
 export function appendFire(applying: Applying, uid: string, generation: number, fire: NewFire): void {
   const { state, index } = applying;
   const { fireHead } = statusRow(state, uid);
@@ -59,7 +62,7 @@ export function appendFire(applying: Applying, uid: string, generation: number, 
   dropExpired(applying, uid);
 }
 
-/** Closes an open fire with what became of it. One that is not open (any more) is left alone. */
+/** Sets the outcome of an open fire. Does nothing if the fire is not open. */
 export function resolveFire(
   applying: Applying,
   uid: string,
@@ -77,7 +80,7 @@ export function resolveFire(
   foldIn(state, uid, { ...open, ...end, lastIndex: index });
 }
 
-/** Stores a row, as one with those neighbours that are like it. */
+/** Stores a row, merged with any matching neighbours. */
 export function foldIn(state: State, uid: string, alone: FireRow): void {
   let row = alone;
   const older = row.older === null ? undefined : fireRow(state, uid, row.older);
@@ -87,7 +90,7 @@ export function foldIn(state: State, uid: string, alone: FireRow): void {
   state.put(keys.fire(uid, row.firstMs), row);
 }
 
-/** Makes one row of two neighbours, under the older one's key. The caller puts it. */
+/** Merges two neighbours under the older one's key. The caller stores the result. */
 function join(state: State, uid: string, older: FireRow, newer: FireRow): FireRow {
   state.delete(keys.fire(uid, newer.firstMs));
   const after = newer.newer === null ? undefined : fireRow(state, uid, newer.newer);
@@ -121,14 +124,14 @@ function dropExpired(applying: Applying, uid: string): void {
   }
 }
 
-/** Rows of earlier levels have none, and are the oldest. */
+/** Rows written below feature level 8 have no number, and are the oldest. */
 function numberOf(row: FireRow | undefined): number {
   return row?.number ?? 0;
 }
 
 type Kind = Pick<FireRow, 'outcome' | 'reason' | 'generation' | 'isMadeUp' | 'fills'>;
 
-/** Whether two neighbours are one row. */
+/** Whether two neighbouring rows can be merged. */
 export function isAlike(left: Kind, right: Kind): boolean {
   return (
     left.outcome !== 'open' &&

@@ -1,6 +1,6 @@
 /**
- * Which runs a pause holds in the line: all that are older than the pause, between two attempts too. A run that somebody starts while
- * its job is paused is younger, and runs. A job that somebody has disabled holds its runs in the same way.
+ * Decides which waiting runs a pause defers: all runs older than the pause, including their retries. A manual run
+ * started during the pause proceeds. Disabling a job defers its runs in the same way.
  */
 import { causeOfRun, partsOfRun } from '../../jobs/ids.ts';
 import { isOver, pausesOf } from '../../jobs/pause.ts';
@@ -11,7 +11,7 @@ import type { JobRow, RunRow } from './rows.ts';
 import type { StatusRow } from './status-row.ts';
 import type { PauseView } from './views.ts';
 
-/** Of a job, those that are not over. */
+/** Returns the job's active pauses. */
 export function pausesNow(source: RowSource, uid: string, nowMs: number): readonly PauseView[] {
   const row = source.get<JobRow>(keys.job(uid));
   const status = source.get<StatusRow>(keys.status(uid));
@@ -21,11 +21,11 @@ export function pausesNow(source: RowSource, uid: string, nowMs: number): readon
   return row.job.disabled ? [...pauses, disabled] : pauses;
 }
 
-/** Of `pausesNow`, the one that holds a run of the job longest. */
+/** Returns the pause that defers the run longest, out of those from `pausesNow`. */
 export function holdOf(source: RowSource, run: string, pauses: readonly PauseView[]): PauseView | null {
   if (pauses.length === 0) return null;
   const cause = causeOfRun(run);
-  // While its job is paused, neither schedule nor parent starts a run: theirs are older, and need no look. Those of events wait.
+  // Scheduled and child runs always predate the pause, and event runs always wait, so the run's row is not needed.
   if (!isAskedFor(cause) || cause === CAUSE.event) return longestPause(pauses);
   const createdMs = source.get<RunRow>(keys.run(...partsOfRun(run)))?.createdMs ?? 0;
   return longestPause(pauses.filter(({ sinceMs }) => createdMs < sinceMs));

@@ -1,8 +1,8 @@
 /**
- * Units of shared limits that outlive their job. Attempts of a deleted job go on, such as the second run of an ephemeral job
- * whose first has succeeded. Their run keeps its units until the last of them has ended, or is lost with its node.
+ * Shared-limit units that outlive their job. A deleted job's attempts keep running, such as the second run of an
+ * ephemeral job whose first run succeeded. The run holds its units until its last attempt finishes or is lost.
  *
- *   job deleted ──► purge comes to the run ──► held/<run>, open/<execution> ──► finishes ──► units are given back
+ *   job deleted ──► purge reaches the run ──► held/<run>, open/<execution> ──► finishes ──► units are released
  */
 import type { Finish } from '../../jobs/execution.ts';
 import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
@@ -13,20 +13,20 @@ import { keys } from './row-keys.ts';
 import type { ExecutionRow, RunRow } from './rows.ts';
 import type { State } from './state.ts';
 
-/** The rows of an open run go; `attempts` of it have not ended. */
+/** Releases the units of a purged active run, or keeps them in a row while `attempts` are still running. */
 export function leaveUnits(state: State, { id, holds }: RunRow, attempts: number): void {
   if (holds === undefined || attempts === 0) giveBack(state, holds);
   else state.create(keys.held(id), { type: 'held', units: holds, attempts });
 }
 
-/** Whether the leader must follow an open attempt although its job is deleted. */
+/** Whether the leader must keep tracking an open execution of a deleted job. */
 export function isHeldOpen(state: State, execution: string): boolean {
   const run = parseExecutionId(execution)?.run;
   if (run === undefined || !isAtLevel(state, 7)) return false;
   return state.has(keys.held(run)) || state.get<RunRow>(keys.run(...partsOfRun(run)))?.holds !== undefined;
 }
 
-/** An attempt of a deleted job has ended. `row` is there until a purge comes to its run. */
+/** Handles a finished attempt of a deleted job. `row` exists until the purge reaches its run. */
 export function endOrphan(state: State, run: string, key: string, row: ExecutionRow | undefined, finish: Finish): void {
   if (!isAtLevel(state, 7) || !state.has(keys.open(finish.execution))) return;
   state.delete(keys.open(finish.execution));

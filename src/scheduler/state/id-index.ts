@@ -1,41 +1,41 @@
 /**
- * Ids and fences are the index of their entry plus an offset. No cluster uses one that another has used before it, though both began
- * with the same copy of a backup, a data directory or a disk. So wherever a cluster may go on from a copy, the offset grows:
+ * Ids and fences are the entry's index plus an offset. They must not repeat even if two clusters start from the same
+ * backup, data directory or disk image, so the offset grows whenever the cluster may be continuing from a copy:
  *
- *   from a backup, or from one server   ids go on at the present time, in ms times `IDS_PER_MS`
- *   under a new leader                  one id is left out for each ms since the last entry: somebody may have put back copied
- *                                       directories, and the cluster that used them last made fewer entries
+ *   restore or recovery   ids continue at the current time in ms, times `IDS_PER_MS`
+ *   new leader            one id is skipped per ms since the last entry: the directories may be restored copies,
+ *                         and the cluster that last used them wrote fewer entries than that
  *
- * So fences stay within 32 bits until a cluster was away for 24 days in all. Below feature level 9 the offset grows by `INDEX_GAP`
- * alone.
+ * Fences thus fit in 32 bits until the cluster's downtime totals 24 days. Below feature level 9 the offset only grows
+ * by `INDEX_GAP`.
  */
 import { isAtLevel } from './feature-level.ts';
 import type { MetaRow } from './rows.ts';
 
 type Indexed = Pick<MetaRow, 'appliedIndex' | 'indexOffset'>;
 
-/** The cluster that was lost had used some ids that the backup does not have. */
+/** Skips the ids that the lost cluster used after the backup was made. */
 export const INDEX_GAP = 1_000_000_000;
-/** More than any cluster uses. Uids have room for them up to the year 2500, and JavaScript counts them exactly. */
+/** Exceeds any cluster's id rate. The ids fit in a uid and in a safe integer until the year 2500. */
 const IDS_PER_MS = 16;
 
-/** The index of which ids are made. */
+/** Returns the index from which ids are derived. */
 export function idIndex({ appliedIndex, indexOffset = 0 }: Indexed): number {
   return appliedIndex + indexOffset;
 }
 
-/** The offset from which on no cluster has used any id up to now. */
+/** Returns an offset beyond every id that any cluster can have used up to `nowMs`. */
 export function presentOffset({ appliedIndex, indexOffset = 0 }: Indexed, nowMs: number): number {
   return Math.max(indexOffset, nowMs * IDS_PER_MS - appliedIndex);
 }
 
-/** What the first command of a leader changes. `sinceMs`: logged time of what the leader has found. */
+/** Returns the meta changes for a leader's first command. `sinceMs` is the logged time when it took office. */
 export function ledBy(
   meta: MetaRow,
   { term, loggedMs, sinceMs = meta.loggedMs }: { term: number; loggedMs: number; sinceMs?: number },
 ): Partial<MetaRow> {
   if (!isAtLevel({ meta }, 9) || meta.ledTerm === term) return {};
-  // A cluster that begins has no ids yet.
+  // A new cluster has no ids yet.
   const awayMs = sinceMs === 0 ? 0 : loggedMs - sinceMs;
   return { ledTerm: term, indexOffset: (meta.indexOffset ?? 0) + awayMs };
 }

@@ -1,6 +1,7 @@
 /**
- * What a client wants, as the doors understood it. The leader completes an intent with what only it may say (time,
- * next instants, targets) and proposes it as a command; whoever took the call answers after its own apply.
+ * Intents: client requests as parsed by the API, and their results. The leader turns an intent into a command by adding
+ * the time, the next scheduled times and the targets. The server that received the request responds after applying that
+ * command.
  */
 import type { ErrorCode } from '../../base/errors.ts';
 import type { Signed } from '../../jobs/caller.ts';
@@ -18,12 +19,13 @@ import type { ExecutionView, JobView, RunView } from './views.ts';
 
 export interface Expecting {
   /**
-   * The change is refused unless the job still has this `modifiedIndex`; null: unless no job has the name. Known from level 7 on.
+   * Refuse the change unless the job still has this `modifiedIndex`; null requires that the job does not exist. Since
+   * feature level 7.
    */
   readonly expectedIndex?: number | null;
 }
 
-/** A job as it is wanted. */
+/** A job definition to save. */
 export interface WantedJob extends Expecting {
   readonly job: ShortJob;
   readonly runOnCreate: boolean;
@@ -31,55 +33,57 @@ export interface WantedJob extends Expecting {
 
 export type Intent =
   | ({ readonly type: 'put-job' } & WantedJob)
-  /** Known from level 3 on. */
+  /** Since feature level 3. */
   | { readonly type: 'put-jobs'; readonly jobs: readonly WantedJob[] }
   | ({ readonly type: 'delete-job'; readonly name: string } & Expecting)
-  /** Without `disabled` the job becomes what it is not. Leaders of level 1 know nothing else. */
+  /** Without `disabled` the flag is flipped, which is all that leaders at feature level 1 support. */
   | ({ readonly type: 'toggle-job'; readonly name: string; readonly disabled?: boolean } & Expecting)
-  /** `scheduledAtMs`: the time in the past that the run makes up for. Both are known from level 4 on. `isEvent`: from level 9 on. */
+  /**
+   * `scheduledAtMs` is the past time to backfill. It and `change` exist since feature level 4, `isEvent` since level 9.
+   */
   | {
       readonly type: 'run-job';
       readonly name: string;
       readonly change?: RunChange;
       readonly scheduledAtMs?: number;
       readonly isEvent?: true;
-      /** Known from level 9 on. */
+      /** Since feature level 9. */
       readonly terms?: RunTerms;
     }
-  /** Known from level 9 on. */
+  /** Since feature level 9. */
   | ({ readonly type: 'run-jobs' } & ManyRuns)
-  /** Known from level 3 on. */
+  /** Since feature level 3. */
   | { readonly type: 'stop-run'; readonly run: string }
-  /** By name, or by the first characters of its id; known from level 4 on. */
+  /** `name` is a node name or an id prefix. Since feature level 4. */
   | { readonly type: 'drain-node' | 'undrain-node'; readonly name: string }
-  /** Known from level 4 on. */
+  /** Since feature level 4. */
   | ({ readonly type: 'set-pause' } & PauseChange)
-  /** Null: nobody mends it any more; known from level 9 on. */
+  /** Null clears the acknowledgement. Since feature level 9. */
   | { readonly type: 'take-job'; readonly name: string; readonly untilMs: number | null }
-  /** Known from level 10 on. */
+  /** Since feature level 10. */
   | { readonly type: 'unquarantine-job'; readonly name: string }
-  /** Null: it is deleted; known from level 4 on. */
+  /** Null units delete the limit. Since feature level 4. */
   | ({ readonly type: 'set-limit' } & LimitChange)
-  /** Known from level 8 on. */
+  /** Since feature level 8. */
   | ({ readonly type: 'set-record' } & RecordChange)
-  /** Changes nothing, and is kept with who did what. Known from level 8 on. */
+  /** Only adds records to the audit log. Since feature level 8. */
   | { readonly type: 'note'; readonly notes: readonly Note[] }
-  /** Known from level 8 on. */
+  /** Since feature level 8. */
   | { readonly type: 'note-results'; readonly results: readonly EarlierResults[] }
-  /** Known from level 8 on. */
+  /** Since feature level 8. */
   | { readonly type: 'forget-runs'; readonly name: string }
-  /** Known from level 8 on. */
+  /** Since feature level 8. */
   | ({ readonly type: 'restore' } & RestoreStep)
   | { readonly type: 'set-settings'; readonly settings: Partial<ClusterSettings> };
 
-/** Runs of one job. A call with more than an entry takes comes in parts. */
+/** Runs of one job. A request too large for one entry is sent in parts. */
 export interface ManyRuns {
   readonly name: string;
   readonly runs: readonly { readonly change?: RunChange; readonly terms?: RunTerms; readonly scheduledAtMs?: number }[];
-  /** As the answer to the first part names it. */
+  /** The batch id returned for the first part. */
   readonly batch?: string;
   readonly isLast: boolean;
-  /** In place of `runs`. They form no batch that a client could query. Known from level 10 on. */
+  /** Replaces `runs`. Events form no batch that a client could query. Since feature level 10. */
   readonly events?: readonly EventRun[];
 }
 
@@ -89,74 +93,77 @@ export interface EventRun extends Pick<Submission, 'requestId' | 'bodyHash' | 'b
 }
 
 export interface PauseChange {
-  /** One job by its name, those with a label, or all. */
+  /** One job by name, all jobs with a label, or all jobs. */
   readonly of:
     | { readonly type: 'job'; readonly name: string }
     | { readonly type: 'label'; readonly label: Label }
     | { readonly type: 'all' };
-  /** Null: there is to be none any more. */
+  /** Null ends the pause. */
   readonly pause: Omit<Pause, 'sinceMs' | 'by'> | null;
 }
 
-/** One mutating call. */
+/** One mutating request. */
 export interface Submission extends Signed {
-  /** `Idempotency-Key`, `Nats-Msg-Id`, or made by the server; at most 255 bytes. */
+  /** `Idempotency-Key`, `Nats-Msg-Id`, or generated by the server; at most 255 bytes. */
   readonly requestId: string;
-  /** SHA-256 of the request's body (hex): the same id with another body is refused. */
+  /** Hex SHA-256 of the request body. Reusing an id with a different body is refused. */
   readonly bodyHash: string;
   readonly intent: Intent;
-  /** A run that the request id began: if it has ended without success, the job runs once more. Known from level 9 on. */
+  /** A run started by this request id. If it ended without success, the job runs again. Since feature level 9. */
   readonly again?: string;
 }
 
-/** Which client call a command answers. */
+/** Identifies the client request behind a command. */
 export interface RequestKey extends Signed {
-  /** A hash over operation, job and request id. Clients with the same id make the same call, wherever they are. */
+  /** Hash of the operation, job and request id. It is the same for all clients and servers. */
   readonly scope: string;
   readonly bodyHash: string;
-  /** Random, and shared by the copies of a call. A client's own repeat has another: what was refused may be allowed by then. */
+  /**
+   * Random, and shared by a server's copies of the request. A client's retry gets a new one, so that a refusal is not
+   * repeated.
+   */
   readonly callId: string;
   /** See `Submission`. */
   readonly again?: string;
 }
 
-/** A submission on its way to the leader. The server that took it may send it more than once; its copies are equal. */
+/** A submission forwarded to the leader. The receiving server may send identical copies. */
 export interface WriteCall {
   readonly requestId: string;
   readonly request: RequestKey;
   readonly intent: Intent;
-  /** The caller is answered when the run that begins is over, so nobody hurries to tell that it has begun. */
+  /** The caller waits for the run to end, so the commit of its start need not be announced promptly. */
   readonly awaitsEnd?: true;
 }
 
-/** What became of one job of a list. */
+/** The result for one job of a list. */
 export type JobResult =
   | { readonly type: 'job'; readonly job: JobView; readonly change: JobChange }
   | Refusal
-  /** Nothing was done: the job changed at the same time, or it hangs on one that did. Put alone it finds its turn. */
+  /** Not applied, because the job or one that it depends on changed concurrently. Put it again on its own. */
   | { readonly type: 'later' };
 
 export type JobChange = 'created' | 'changed' | 'unchanged';
 
-/** What became of one run of a call. */
+/** The result for one run of a request. */
 export type RunOutcome = { readonly type: 'run'; readonly run: RunView; readonly isRepeated?: true } | Refusal;
 
 export interface Refusal {
   readonly type: 'refused';
   readonly code: ErrorCode;
   readonly message: string;
-  /** Of the job that was put, where it is not `parent_job` that is wrong. */
+  /** The invalid job field, unless it is `parent_job`. */
   readonly field?: 'limits' | 'calendars';
 }
 
-/** What a submission came to. Kept ten minutes of logged time under its request id. */
+/** The result of a submission, remembered under its request id for ten minutes of logged time. */
 export type Result =
   | { readonly type: 'job'; readonly job: JobView; readonly isNew: boolean }
-  /** In the order of the list. */
+  /** In request order. */
   | { readonly type: 'jobs'; readonly jobs: readonly JobResult[] }
-  /** `isRepeated`: an earlier call with the same request id or the same key has made the run. */
+  /** `isRepeated`: an earlier request with the same request id or key created the run. */
   | { readonly type: 'run'; readonly job: JobView; readonly run: RunView; readonly isRepeated?: true }
-  /** In the order of the call. */
+  /** In request order. */
   | { readonly type: 'runs'; readonly batch: string; readonly runs: readonly RunOutcome[] }
   | { readonly type: 'settings'; readonly settings: ClusterSettings }
   | { readonly type: 'node'; readonly node: string; readonly name: string }
@@ -167,19 +174,19 @@ export type Result =
   | { readonly type: 'restore'; readonly progress: RestoreProgress }
   | Refusal;
 
-/** What becomes of a call at the leader: proposed, answered without an entry, or not taken. */
+/** The leader's reply to a forwarded request: proposed, answered without an entry, or rejected. */
 export type CompleteAnswer =
   | { readonly type: 'proposed' }
-  /** As of `index`: who took the call elsewhere waits until it has applied as much. */
+  /** Valid as of `index`; the forwarding server waits until it has applied that index. */
   | { readonly type: 'result'; readonly result: Result; readonly index: number }
   /** `isCatchingUp`: the job has more overdue times than one entry can record, and can only be changed once they have fired. */
   | { readonly type: 'later'; readonly isCatchingUp?: true }
   | { readonly type: 'refused'; readonly code: 'no-leader' | 'not-leader' | 'overloaded' | 'too-large' };
 
-/** An ended run with its executions, as run-and-wait hands it out. */
+/** An ended run with its executions, as returned to a client that waits for it. */
 export interface FinishedRun {
   readonly run: RunView;
   readonly executions: readonly ExecutionView[];
-  /** Its job, with this run counted; null where that is gone. */
+  /** The job including this run's result, or null if it was deleted. */
   readonly job: JobView | null;
 }

@@ -1,4 +1,4 @@
-/** A job as one of its runs has it: a run by hand may have been given something else, which its retries have too. */
+/** Combines a job with the overrides of one of its runs, which also apply to that run's retries. */
 
 import { causeOfRun, partsOfRun } from '../../jobs/ids.ts';
 import { isAskedFor, type JobOfRun, type RunChange } from '../../jobs/run.ts';
@@ -7,7 +7,7 @@ import { keys } from './row-keys.ts';
 import type { RunRow } from './rows.ts';
 import type { State } from './state.ts';
 
-/** Undefined: the job is gone. */
+/** Returns undefined if the job was deleted. */
 export function jobOfRun(state: State, run: string): JobOfRun | undefined {
   const [uid] = partsOfRun(run);
   const job = jobRow(state, uid)?.job;
@@ -15,7 +15,7 @@ export function jobOfRun(state: State, run: string): JobOfRun | undefined {
   return job === undefined || change === undefined ? job : { ...job, ...change };
 }
 
-/** Undefined: the run is as its job says. Scheduled runs, of which thousands may wait, need no look. */
+/** Returns the run's overrides, if any. Skips the row lookup for scheduled runs, of which thousands may be waiting. */
 export function changeOfRun(state: State, run: string): RunChange | undefined {
   if (!isAskedFor(causeOfRun(run))) return undefined;
   return state.get<RunRow>(keys.run(...partsOfRun(run)))?.change;

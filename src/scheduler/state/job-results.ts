@@ -1,4 +1,4 @@
-/** Counters and last results of a job beside its runs: as another scheduler has had them, or begun anew without the runs before. */
+/** Imports a job's counters and last results from another scheduler, or resets them. */
 import { noSuch } from '../../base/errors.ts';
 import type { JobStatus } from '../../jobs/job.ts';
 import { type Applied, type Applying, jobRow, patchStatus, refused, statusRow } from './applying.ts';
@@ -9,7 +9,7 @@ import { purge } from './remove-job.ts';
 import { keys } from './row-keys.ts';
 import type { NameRow } from './rows.ts';
 
-/** What the runs of a job have come to elsewhere. */
+/** A job's results in another scheduler. */
 export interface EarlierResults {
   readonly name: string;
   readonly successCount: number;
@@ -19,7 +19,7 @@ export interface EarlierResults {
   readonly status: JobStatus;
 }
 
-/** The greater count and the later time stay, so that a repeat changes nothing. */
+/** Keeps the higher count and the later time, so that the import is idempotent. */
 export function noteResults(applying: Applying, results: readonly EarlierResults[]): Applied {
   const { state } = applying;
   const jobs = results.map(({ name, ...earlier }): JobResult => {
@@ -32,7 +32,7 @@ export function noteResults(applying: Applying, results: readonly EarlierResults
       errorCount: Math.max(errorCount, earlier.errorCount),
       lastSuccessMs: later(lastSuccessMs, earlier.lastSuccessMs),
       lastErrorMs: later(lastErrorMs, earlier.lastErrorMs),
-      // That of a run here is newer.
+      // A status from a run in this cluster is newer.
       status: status === '' ? earlier.status : status,
     });
     return { type: 'job', job: jobView(state, row), change: 'changed' };
@@ -47,14 +47,14 @@ function later(left: number | null, right: number | null): number | null {
   return left === null || right === null ? (left ?? right) : Math.max(left, right);
 }
 
-/** The counters begin at 0. Outcomes of nominal times stay, and so do open runs. */
+/** Deletes a job's ended runs and resets its counters. Its fire history and active runs stay. */
 export function forgetRuns(applying: Applying, name: string): Applied {
   const { state, loggedMs } = applying;
   const uid = state.get<NameRow>(keys.name(name))?.uid;
   const row = uid === undefined ? undefined : jobRow(state, uid);
   if (row === undefined) return refused('not-found', noSuch('job', name));
   const { finishedFirst, finishedNext, failedFirst, failedNext } = statusRow(state, row.uid);
-  // An earlier one may not be through yet.
+  // An earlier purge may still be in progress.
   const left = state.get<PurgeRow>(keys.purge(row.uid));
   state.put(keys.purge(row.uid), {
     type: 'purge',

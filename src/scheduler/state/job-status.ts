@@ -1,4 +1,4 @@
-/** What an ended run says of its job: the job's `status`, and whether it has failed too often (`pause_after`). */
+/** Updates a job's `status` and its consecutive failures (`pause_after`) when a run ends. */
 import type { JobStatus } from '../../jobs/job.ts';
 import { isOver } from '../../jobs/pause.ts';
 import type { RunChange, RunState } from '../../jobs/run.ts';
@@ -9,14 +9,14 @@ import type { JobRow, RunRow } from './rows.ts';
 import type { State } from './state.ts';
 import type { StatusRow } from './status-row.ts';
 
-/** A missed run says nothing of its job. */
+/** A missed run leaves the status unchanged. */
 const JOB_STATUS: Readonly<Partial<Record<RunState, JobStatus>>> = {
   succeeded: 'success',
   'partially-failed': 'partially_failed',
   failed: 'failed',
   cancelled: 'failed',
 };
-/** Options that give a run another input for the same work: the payload of each executor, and variables. */
+/** Executor options that change a run's input but not its work: payloads and environment variables. */
 const INPUTS: ReadonlySet<string> = new Set(['payload', 'input', WRITTEN_INPUT, 'body', 'env']);
 
 type Said = Partial<Pick<StatusRow, 'status' | 'failures' | 'paused' | 'taken'>>;
@@ -32,19 +32,21 @@ export function judgeJob(applying: Applying, { job }: JobRow, status: StatusRow,
   };
 }
 
-/** Whether the end of a run counts for its job. */
+/** Whether the run's outcome counts towards its job's status. */
 export function saysStatus(state: State, { state: end, isStopped, change }: RunRow): boolean {
   const isEndedOnPurpose = isStopped === true && end !== 'succeeded';
   if (isAtLevel(state, 7)) return !isEndedOnPurpose && isOwnWork(change);
   return !isAtLevel(state, 4) || !(isEndedOnPurpose || change !== undefined);
 }
 
-/** A run with another payload, other variables or tags does the work of its job; with another command it does not. */
+/**
+ * A run with a different payload, environment or tags still does the job's work; one with a different command does not.
+ */
 function isOwnWork(change: RunChange | undefined): boolean {
   return Object.keys(change?.executorConfig ?? {}).every((option) => INPUTS.has(option));
 }
 
-/** A run that succeeds begins the count anew; one that was cancelled or missed changes nothing. */
+/** A success resets the count; a cancelled or missed run leaves it unchanged. */
 function countFailures(pauseAfter: number, status: StatusRow, end: RunState, loggedMs: number): Said {
   if (end === 'succeeded') return { failures: 0 };
   if (end !== 'failed' && end !== 'partially-failed') return {};

@@ -1,6 +1,6 @@
 /**
- * How long ended runs are kept: the newest `keep_runs` of all, and beside them as many older ones that failed, so that no crowd of
- * successes pushes a failure out. No run is kept longer than `keep_runs_for`.
+ * Run retention. A job keeps its newest `keep_runs` runs plus as many older failures, so a burst of successes cannot
+ * push out a failure. No run is kept longer than `keep_runs_for`.
  *
  *   failed/<uid>/<n>  first ─── next ◄── failures move over        finished/<uid>/<n>  first ──────── next ◄── runs end
  */
@@ -13,13 +13,13 @@ import { keys } from './row-keys.ts';
 import type { FinishedRow, JobRow, RunRow } from './rows.ts';
 import type { StatusRow } from './status-row.ts';
 
-/** One ended run drops at most so many of each list, so that the work of an entry is bounded. */
+/** Maximum runs dropped from each list per ended run, to bound an entry's work. */
 const TRIMMED_PER_RUN = 3;
 const FAILURES: ReadonlySet<RunState | undefined> = new Set<RunState>(['failed', 'partially-failed', 'missed']);
 
 type Kept = Pick<StatusRow, 'finishedFirst' | 'finishedNext' | 'failedFirst' | 'failedNext' | 'failuresSinceMs'>;
 
-/** Drops ended runs that are too many or too old, the oldest first; `status` counts the run that has just ended. */
+/** Drops excess and expired runs, oldest first. `status` already includes the run that just ended. */
 export function trimRuns(applying: Applying, { uid, job }: JobRow, status: Kept): Kept {
   const { state, loggedMs } = applying;
   const { keepRuns, keepRunsForMs } = job;
@@ -46,7 +46,7 @@ export function trimRuns(applying: Applying, { uid, job }: JobRow, status: Kept)
     const run = runAt(key);
     if (!isExcess && !isOld(run)) break;
     const isFailure = keepsFailures && run !== undefined && FAILURES.has(run.state);
-    // What was dropped below level 7 may have failed.
+    // Runs dropped below feature level 7 may have been failures.
     if (keepsFailures) failuresSinceMs ??= finishedFirst === 0 ? 0 : (run?.finishedMs ?? loggedMs);
     if (isFailure && !isOld(run)) {
       const row = state.get<FinishedRow>(key) as FinishedRow;
@@ -62,7 +62,7 @@ export function trimRuns(applying: Applying, { uid, job }: JobRow, status: Kept)
     const key = keys.failed(uid, failedFirst);
     const run = runAt(key);
     if (failedNext - failedFirst <= keepRuns && !isOld(run)) break;
-    // A newer one may have gone by its age above.
+    // The loop above may have dropped a newer failure by age.
     failuresSinceMs = Math.max(failuresSinceMs ?? 0, run?.finishedMs ?? 0);
     drop('failed', failedFirst, run);
   }

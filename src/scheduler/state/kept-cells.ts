@@ -1,39 +1,39 @@
-/** Rows in memory, and which of them stay there once the disk has them. */
+/** The row cache: a cell holds one row in memory, and clean cells are evicted with a second-chance policy. */
 import { Ring } from '../../actors/ring.ts';
 import type { StateRow } from './rows.ts';
 
 export interface Cell {
   readonly key: string;
-  /** Null: deleted or never there. Undefined: not decoded yet, and many a row is only deleted. */
+  /** Null if the row does not exist. Undefined if not decoded yet; many rows are deleted without being read. */
   row: StateRow | null | undefined;
-  /** What it adds to the row hash as last settled; 0 for no row. */
+  /** The row's last computed contribution to the row hash; 0 for no row. */
   hash: number;
-  /** The row as it is on disk, or as it was settled for the flush; undefined: it has changed since, or was decoded. */
+  /** The stored or last encoded bytes; undefined once the row is changed or decoded. */
   bytes: Uint8Array | null | undefined;
   isDirty: boolean;
-  /** The flush that is under way has not encoded it yet. */
+  /** The current flush has not encoded this cell yet. */
   isAwaited: boolean;
-  /** Whether the disk has, or is being given, a row under the key: a delete of one that it never had is not written. */
+  /** Whether the key exists on disk or is being written. If not, a delete need not be written. */
   isStored: boolean;
-  /** Flushes that carry this cell and are not durable yet. */
+  /** Number of unfinished flushes that include this cell. */
   writing: number;
-  /** Somebody has asked for it since it was last to be evicted. */
+  /** Accessed since it was last considered for eviction. */
   isUsed: boolean;
-  /** Where it waits to be evicted. */
+  /** Its eviction queue. */
   queue: Ring<Cell> | null;
 }
 
 /**
- * Of rows that the next fire of their job reads, or the end of their run: those of 10,000 jobs that run at once. Each takes some 600
- * bytes.
+ * Capacity for rows that a job's next fire or a run's end will read: enough for 10,000 concurrent jobs, at about 600
+ * bytes per row.
  */
 const LIVE_MAX = 60_000;
-/** Of all others. */
+/** Capacity for all other rows. */
 const OTHERS_MAX = 10_000;
 
 export class KeptCells {
   readonly #cells: Map<string, Cell>;
-  /** The oldest first. Cells that have changed since, or are forgotten, may be among them. */
+  /** Oldest first. May contain cells that have since been changed or removed. */
   readonly #live = new Ring<Cell>();
   readonly #others = new Ring<Cell>();
 
@@ -41,9 +41,9 @@ export class KeptCells {
     this.#cells = cells;
   }
 
-  /** The disk has the row of the cell. */
+  /** Makes a clean cell eligible for eviction. */
   keep(cell: Cell): void {
-    // It comes again after its next flush.
+    // It is offered again after its next flush.
     if (cell.isDirty || cell.writing > 0) return;
     if (cell.queue === null) this.#push(cell);
     else if (cell.queue === this.#live && !isLive(cell.row)) this.#forget(cell);
@@ -64,7 +64,7 @@ export class KeptCells {
     cell.queue.push(cell);
   }
 
-  /** One that was used goes behind all others once. */
+  /** A recently used cell gets a second chance at the back of the queue. */
   #evictFrom(queue: Ring<Cell>, max: number): void {
     while (queue.size > max) {
       const cell = queue.shift() as Cell;
@@ -78,7 +78,7 @@ export class KeptCells {
 
   #forget(cell: Cell): void {
     this.#cells.delete(cell.key);
-    // Its queue may hold it for long.
+    // Free the row, since the queue may reference the cell for a long time.
     cell.row = null;
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Runs with so many attempts that no entry may look at all of them: a run on 200 nodes, each of which tries a hundred times, has
- * 20,000, with their outputs. What an entry has to know of them stands in few rows: the first attempt of a target says how many there
- * were, and the run names the one by which it was judged.
+ * Runs with too many attempts for one entry to read: 200 nodes with 100 attempts each make 20,000 rows with outputs. An
+ * entry needs only a few of them, because each target's first attempt stores the attempt count and the run refers to
+ * the deciding attempt.
  */
 import { partsOfRun } from '../../jobs/ids.ts';
 import { executionView, type RowSource } from './reader.ts';
@@ -9,21 +9,21 @@ import { keys } from './row-keys.ts';
 import type { ExecutionRow, RunRow } from './rows.ts';
 import type { ExecutionView } from './views.ts';
 
-/** Attempts that an entry looks at, or removes, together. */
+/** Maximum attempts that an entry reads or removes at once. */
 export const LOOKED_AT_MAX = 200;
 
 export function isLarge({ targets, attempts }: Pick<RunRow, 'targets' | 'attempts'>): boolean {
   return targets * attempts > LOOKED_AT_MAX;
 }
 
-/** How many attempts a target has had. They are numbered without gaps, and only the last can be open. */
+/** Returns a target's number of attempts. They are numbered without gaps, and only the last can be open. */
 export function attemptsOfTarget(source: Pick<RowSource, 'get'>, run: RunRow, ordinal: number): number {
   const rowOf = (attempt: number) => source.get<ExecutionRow>(keys.execution(...partsOfRun(run.id), ordinal, attempt));
   if (run.targets === 1 && run.attempts > 0 && rowOf(run.attempts) !== undefined) return run.attempts;
   const first = rowOf(1);
   if (first === undefined) return 0;
   let count = first.attempts ?? 1;
-  // Rows below level 9 do not say it.
+  // Rows written below feature level 9 have no count.
   while (count < run.attempts && rowOf(count + 1) !== undefined) count += 1;
   return count;
 }
@@ -34,7 +34,7 @@ export function lastOfTarget(source: Pick<RowSource, 'get'>, run: RunRow, ordina
   return source.get(keys.execution(...partsOfRun(run.id), ordinal, attempt));
 }
 
-/** The last attempt of each target, of the first `max`; and before them the one by which the run was judged. */
+/** Returns the deciding attempt, followed by the last attempt of each of the first `max` targets. */
 export function lastExecutions(source: Pick<RowSource, 'get'>, run: RunRow, max: number): readonly ExecutionView[] {
   const [uid, key] = partsOfRun(run.id);
   const ids = new Map<string, ExecutionView>();

@@ -1,18 +1,18 @@
 /**
- * What happens at a time that a caller has named: a delayed run begins, or a key is free again. It lies on the disk in the order of time, and is in nobody's
- * memory before that time is near.
+ * The timer index for delayed runs, run keys and batches. It is sorted by time on disk, and a timer is loaded only
+ * shortly before it is due.
  *
  *   run-job ──► later/<ms>/<run> ──► leader/later.ts ──► end-delays ──► wait/<run>
  */
 import type { Applying } from './applying.ts';
 import { keys } from './row-keys.ts';
 
-/** `later/<ms>/<run>`, or `later/<ms>/<key of runs>`. */
+/** `later/<ms>/<id>`, where the id is that of a run, a run key or a batch. */
 export interface LaterRow {
   readonly type: 'later';
 }
 
-/** In the whole cluster. */
+/** Cluster-wide limit. */
 export const LATER_MAX = 2_000_000;
 
 export function addLater({ state, events }: Applying, id: string, atMs: number): void {

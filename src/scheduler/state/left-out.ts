@@ -1,6 +1,7 @@
 /**
- * Jobs on all nodes whose runs must not overlap (`concurrency: forbid`). While an earlier run still goes on at some nodes, the next one
- * goes to the others, and notes which nodes it has left out. A time is skipped only if no node is free of the job.
+ * Per-node overlap for all-nodes jobs with `concurrency: forbid`. While an earlier run is still running on some nodes,
+ * the next run goes to the others and records the nodes that it skipped. A scheduled time is skipped only if every node
+ * is busy with the job.
  */
 import { partsOfRun } from '../../jobs/ids.ts';
 import { isOnAll, RUN_TARGETS_MAX } from '../../jobs/placement.ts';
@@ -19,11 +20,14 @@ export interface Beside {
   readonly leftOut: LeftOut;
 }
 
-/** Of the open runs, below level 9. With more of them, or more targets, the time is skipped: no server does anything else meanwhile. */
+/**
+ * Maximum attempts of active runs examined below feature level 9. Beyond that the time is skipped, since the scan
+ * blocks every server.
+ */
 const ATTEMPTS_MAX = 20_000;
 const NAMES_MAX = 20;
 
-/** Where a run can begin beside the open ones; null: nowhere. `targets`: all nodes that are there for the job. */
+/** Returns the `targets` on which a run can start alongside the active runs, or null if there are none. */
 export function placeBeside(state: State, { uid, job }: JobRow, targets: readonly Target[]): Beside | null {
   const mayBe =
     isAtLevel(state, 7) &&
@@ -32,22 +36,24 @@ export function placeBeside(state: State, { uid, job }: JobRow, targets: readonl
   return mayBe ? leaveOut(state, uid, targets) : null;
 }
 
-/** Whether runs of the job go on side by side, each on nodes of its own. */
+/** Whether the job's runs may overlap as long as they use different nodes. */
 export function isApart(state: State, job: JobRow['job']): boolean {
   return job.concurrency === 'forbid' && isOnAll(job, state.meta.settings.defaultTargets);
 }
 
-/** Whether a child can begin beside its open runs: on a node that one of them has left. The leader gives it all that are free later. */
+/**
+ * Whether a child run can start on a node where an active run has finished. The leader later assigns all free nodes.
+ */
 export function canWaitBeside(state: State, { uid, job }: JobRow): boolean {
   if (!isAtLevel(state, 8) || !isApart(state, job)) return false;
   const nodes = [...(nodesOfOpen(state, uid) ?? [])];
   return nodes.some(([node, isBusy]) => !isBusy && isThere(state.get<NodeRow>(keys.node(node))));
 }
 
-/** In the row of a run that waits for its place beside others. */
+/** Placeholder in the row of a run that will skip busy nodes once it is assigned. */
 export const LEFT_OUT_LATER: LeftOut = { nodes: [], count: 0 };
 
-/** Where a run begins that has waited. Without targets: it waits beside others, which go on at all of these nodes. */
+/** Returns the targets for a run that has waited. They are empty if it skips busy nodes and all are busy. */
 export function placeWaited(
   state: State,
   run: string,
@@ -77,8 +83,8 @@ function isThere(row: NodeRow | undefined): row is NodeRow {
 }
 
 /**
- * Nodes that the open runs of the job have, but for the one that asks, and whether one of them goes on there or is to be tried again;
- * null: that may be so of all nodes, for a run waits as a whole.
+ * Maps each node of the job's active runs (except `asking`) to whether it is running an attempt or awaiting a retry.
+ * Returns null if any node may be busy: a whole run is pending, or there are too many to examine.
  */
 function nodesOfOpen(state: State, uid: string, asking?: string): ReadonlyMap<string, boolean> | null {
   const nodes = new Map<string, boolean>();
@@ -89,7 +95,7 @@ function nodesOfOpen(state: State, uid: string, asking?: string): ReadonlyMap<st
     const isAsking = key === asking;
     key = run.older;
     if (isAsking) continue;
-    // A backfill that waits has its turn behind all others.
+    // A pending backfill goes after all other runs.
     if (run.state === 'pending' && run.cause !== CAUSE.backfill) return null;
     looks += Math.max(1, isAtLevel(state, 9) ? run.targets : run.targets * run.attempts);
     if (looks > (isAtLevel(state, 9) ? RUN_TARGETS_MAX : ATTEMPTS_MAX)) return null;

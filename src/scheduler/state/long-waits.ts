@@ -1,7 +1,7 @@
 /**
- * Runs that have waited for a place for ten minutes. They wait on, and do not keep the next runs of their job from beginning: of those
- * that must not overlap, one that its schedule or its parent has made gives way to the next nominal time, and runs by hand, of a
- * backfill and of events, which nobody asks for again, are passed.
+ * Long waits: runs that have waited ten minutes for a slot. They keep waiting but no longer block later runs of a job
+ * that forbids overlap. A scheduled or child run is superseded by the next scheduled time. Manual, backfill and event
+ * runs, which would not recur, are overtaken instead.
  */
 import { isAskedFor } from '../../jobs/run.ts';
 import { linkedRun, statusRow } from './applying.ts';
@@ -11,12 +11,12 @@ import type { RunRow, WaitRow } from './rows.ts';
 import { LONG_WAIT_MS } from './start-by.ts';
 import type { State } from './state.ts';
 
-/** Rows that are looked at, of the newest open runs first: no server does anything else meanwhile. */
+/** Maximum rows examined, newest runs first, since the scan blocks every server. */
 const ROWS_MAX = 1_000;
-/** A run on more nodes does not wait as a whole once it has begun. */
+/** A started run with more targets than this is never considered to be in a long wait. */
 const PARTS_MAX = 100;
 
-/** Whether a run of the job is open that the next one must not meet. With more open runs than are looked at, one is. */
+/** Whether an active run blocks the job's next run. True if there are too many active runs to examine. */
 export function isAnyInTheWay(state: State, uid: string, isPassed: (run: RunRow) => boolean): boolean {
   let runs = 0;
   let next: string | null = null;
@@ -29,19 +29,19 @@ export function isAnyInTheWay(state: State, uid: string, isPassed: (run: RunRow)
   return isAtLevel(state, 10) ? linkedRun(state, uid, next) !== null : runs < statusRow(state, uid).openRuns;
 }
 
-/** Those that have waited for long, the newest first. */
+/** Returns the job's runs that are in a long wait, newest first. */
 export function runsThatWaitLong(state: State, uid: string): readonly RunRow[] {
   return [...openRuns(state, uid)].filter((run) => longWaits(state, run).length > 0);
 }
 
-/** All that is left of a run, if all of it has waited for long; else nothing. */
+/** Returns the run's waits if everything left of it is in a long wait, and otherwise none. */
 export function longWaits(state: State, { id, state: runState, targets, openTargets }: RunRow): readonly WaitRow[] {
   const isLong = (wait: WaitRow | undefined): wait is WaitRow =>
     wait !== undefined && wait.fromMs + LONG_WAIT_MS <= state.meta.loggedMs;
   if (runState === 'pending') return [state.get<WaitRow>(keys.wait(id, null))].filter(isLong);
   if (targets > PARTS_MAX) return [];
   const waits: WaitRow[] = [];
-  // Mostly the first part tells already that one goes on.
+  // Usually the first target already shows that the run is progressing.
   for (let ordinal = 0; waits.length + targets - ordinal >= openTargets; ordinal += 1) {
     if (ordinal === targets) return waits;
     const wait = state.get<WaitRow>(keys.wait(id, ordinal));
@@ -50,7 +50,10 @@ export function longWaits(state: State, { id, state: runState, targets, openTarg
   return [];
 }
 
-/** The newest first, up to `ROWS_MAX` rows. A broken link (`linkedRun`) ends the list: the leader reads it outside `apply` too. */
+/**
+ * Yields active runs, newest first, up to `ROWS_MAX` rows. A dangling link (`linkedRun`) ends the list, as the leader
+ * also reads it outside `apply`.
+ */
 export function* openRuns(state: State, uid: string): Iterable<RunRow> {
   let key = statusRow(state, uid).openHead;
   for (let looks = 0; key !== null && looks < ROWS_MAX; ) {

@@ -1,11 +1,11 @@
-/** By when a wait is looked at again whose node may be gone for good. Any other run waits until the end of its time. */
+/** Sets when to recheck a wait whose node may never return. Other waits simply last until their deadline. */
 import { isOnAll } from '../../jobs/placement.ts';
 import { type Applying, runRow } from './applying.ts';
 import { isAtLevel } from './feature-level.ts';
 import { jobOfRun } from './job-of-run.ts';
 import type { WaitRow } from './rows.ts';
 
-/** A node that is upgraded, or its machine started anew, is back by then. */
+/** Time allowed for a node's upgrade or reboot. */
 export const RESTART_MS = 120_000;
 
 export function lookUntil(
@@ -19,13 +19,13 @@ export function lookUntil(
   return mayBeStuck ? { untilMs: lookMs, endMs } : { untilMs: endMs };
 }
 
-/** Each node has its part of a run on all nodes, and the run would never end for one that does not come back. */
+/** Whether the wait is one target of an all-nodes run, which would never end if that node stayed away. */
 function isPart({ state }: Applying, { run, ordinal }: Pick<WaitRow, 'run' | 'ordinal'>): boolean {
   const job = ordinal === null ? undefined : jobOfRun(state, run);
   return job !== undefined && isOnAll(job, state.meta.settings.defaultTargets);
 }
 
-/** Those that wait behind it may want other nodes. */
+/** Whether the run is in a serial queue, where later runs may need other nodes. */
 function isInLine({ state }: Applying, { run, ordinal }: Pick<WaitRow, 'run' | 'ordinal'>): boolean {
   return ordinal === null && runRow(state, run).line !== undefined;
 }

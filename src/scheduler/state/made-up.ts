@@ -1,11 +1,11 @@
 /**
- * Past times that a backfill makes up for. `apply` knows no schedules and cannot cut a time out of a stretch, so the leader says where
- * it lies when the run begins. The time stands alone while the run is open, and says afterwards whether it has succeeded.
+ * Records backfills in the fire history. `apply` cannot evaluate schedules, so the leader tells it where the time lies
+ * within its range. The time has its own row while the run is active, and is marked as backfilled if the run succeeds.
  *
  *   [missed 10:00…10:05, 6]
- *      a run for 10:02 begins ──► [missed 10:00…10:01, 2] ─ [missed 10:02]           ─ [missed 10:03…10:05, 3]
- *      it has succeeded ────────► [missed 10:00…10:01, 2] ─ [missed, made up, 10:02] ─ [missed 10:03…10:05, 3]
- *      it has failed ───────────► [missed 10:00…10:05, 6]
+ *      a run for 10:02 starts ──► [missed 10:00…10:01, 2] ─ [missed 10:02]             ─ [missed 10:03…10:05, 3]
+ *      it succeeds ─────────────► [missed 10:00…10:01, 2] ─ [missed, backfilled 10:02] ─ [missed 10:03…10:05, 3]
+ *      it fails ────────────────► [missed 10:00…10:05, 6]
  */
 import { type Applying, patchStatus } from './applying.ts';
 import type { FillPlace } from './command.ts';
@@ -14,13 +14,13 @@ import { keys } from './row-keys.ts';
 import type { FireRow, RunRow } from './rows.ts';
 import type { State } from './state.ts';
 
-/** Whether the stretch is still as the leader saw it. */
+/** Whether the range is still as the leader saw it. */
 export function isInPlace(state: State, uid: string, { firstMs, count }: FillPlace): boolean {
   const fire = state.get<FireRow>(keys.fire(uid, firstMs));
   return fire !== undefined && fire.outcome !== 'open' && fire.count === count;
 }
 
-/** A run for the time begins. */
+/** Splits the time out of its range when a backfill starts. */
 export function setApart(
   { state }: Applying,
   uid: string,
@@ -51,7 +51,7 @@ export function setApart(
   state.put(keys.fire(uid, fire.newer), { ...newer, older: newestMs });
 }
 
-/** The run for a past time has ended. */
+/** Records an ended backfill, and merges its time with matching neighbours. */
 export function endFill({ state, index }: Applying, uid: string, { scheduledAtMs, state: end }: RunRow): void {
   const fire = scheduledAtMs === null ? undefined : state.get<FireRow>(keys.fire(uid, scheduledAtMs));
   if (fire?.fills === undefined) return;

@@ -1,4 +1,7 @@
-/** `max_runs`: a schedule ends with the last of so many runs. Each nominal time that has started one counts, whatever became of it. */
+/**
+ * `max_runs` ends a schedule after a number of runs. Every scheduled time that created a run counts, whatever its
+ * outcome.
+ */
 import type { Job } from '../../jobs/job.ts';
 import { type Applying, moveDue, patchStatus, statusRow } from './applying.ts';
 import type { JobRow } from './rows.ts';
@@ -11,12 +14,12 @@ export function isSpent({ maxRuns }: Pick<Job, 'maxRuns'>, { startedRuns }: Coun
   return maxRuns !== null && startedRuns >= maxRuns;
 }
 
-/** How many times still start one; infinite: no number ends the schedule. */
+/** Returns the number of remaining runs; infinite without `max_runs`. */
 export function runsLeft({ job, startedRuns = 0 }: Pick<JobView, 'job' | 'startedRuns'>): number {
   return job.maxRuns === null ? Number.POSITIVE_INFINITY : Math.max(0, job.maxRuns - startedRuns);
 }
 
-/** Later times are none of the schedule any more; null: it has no end. */
+/** Returns the time at which the schedule ends, or null if it has no end. */
 export function endMsOf(
   job: Pick<Job, 'maxRuns' | 'expiresAtMs'>,
   status: Counted & Pick<StatusRow, 'cursorMs'>,
@@ -25,7 +28,7 @@ export function endMsOf(
   return isSpent(job, status) ? Math.min(status.cursorMs, expiresAtMs ?? status.cursorMs) : expiresAtMs;
 }
 
-/** A nominal time has started a run: after the last one nothing is due. */
+/** Counts a scheduled run, and unschedules the job after the last one. */
 export function countRun(applying: Applying, { uid, job }: JobRow): void {
   if (job.maxRuns === null) return;
   const { startedRuns, nextMs } = statusRow(applying.state, uid);

@@ -1,11 +1,10 @@
 /**
- * Messages that are due. `apply` writes the row in the entry that brings the news, so no message is lost with a leader. The leader's
- * courier says what came of each try.
+ * The notification queue. `apply` writes a notification in the entry that causes it, so a failover cannot lose it. The
+ * leader's notification dispatcher reports the result of each delivery attempt.
  *
- *   message/<ms>/<n> ──delivered──► gone
- *      ▲    └──────────not yet────► message/<later>/<n'>     after 1 min, 2, 4 … at most an hour
- *      put                └─────────for a day──► undelivered/<n>     the newest 1,000, for a week
- *                                 or refused for good
+ *   message/<ms>/<n> ─┬─ delivered ──────────────────────► removed
+ *                     ├─ failed ─────────────────────────► message/<later>/<n'>   after 1, 2, 4 … 60 min
+ *                     └─ failed for a day, or rejected ──► undelivered/<n>        the newest 1,000, for a week
  */
 import type { Applying } from './applying.ts';
 import type { Command } from './command.ts';
@@ -16,17 +15,17 @@ import type { State } from './state.ts';
 
 const MINUTE_MS = 60_000;
 const PAUSE_MS_MAX = 60 * MINUTE_MS;
-/** Of a message that was not sent, since its receiver was busy with others. */
+/** Retry delay for a notification that was not attempted because its channel was busy. */
 const UNTRIED_PAUSE_MS = 5_000;
 const TRIED_FOR_MS = 24 * PAUSE_MS_MAX;
 export const UNDELIVERED_KEPT_MS = 7 * TRIED_FOR_MS;
 const UNDELIVERED_MAX = 1_000;
 /**
- * With more of them due a message is given up at once. The last places are for news, since receivers that hang must not keep it from
- * others.
+ * Queue length at which each kind is dropped. The last slots are reserved for new notifications, so a hanging channel
+ * cannot block others.
  */
 const DUE_MAX = { retry: 10_000, output: 15_000, news: 20_000 };
-/** Old rows dropped by one that is new. */
+/** Maximum old undelivered rows dropped per new one. */
 const DROPPED_MAX = 3;
 
 export function putMessage(applying: Applying, about: MessageRow['about']): void {
@@ -36,7 +35,7 @@ export function putMessage(applying: Applying, about: MessageRow['about']): void
   giveUp(applying, { ...row, undelivered: [{ receiver: '', error: `${DUE_MAX[about.type]} others were waiting` }] });
 }
 
-/** One that another leader has settled already has no row under its key. */
+/** Records delivery results. A notification that another leader has already settled has no row and is ignored. */
 export function settleMessages(applying: Applying, { settled }: Extract<Command, { type: 'settle-messages' }>): void {
   const { state, loggedMs } = applying;
   for (const { key, undelivered: unreached } of settled) {
@@ -58,7 +57,7 @@ export function settleMessages(applying: Applying, { settled }: Extract<Command,
   }
 }
 
-/** Nobody knows what came of another try for them. */
+/** Marks the channels as possibly reached, after an attempt with an unknown result. */
 function unknown(undelivered: MessageRow['undelivered']): MessageRow['undelivered'] {
   return undelivered?.map((failure) => ({ ...failure, mayHaveIt: true })) ?? null;
 }

@@ -1,6 +1,6 @@
 /**
- * Rows of what is to be told, or given to processors. They hold what their message cannot do without: by the time it is sent the run
- * may be trimmed, and the job deleted.
+ * Row types for notifications and output processing. The rows are self-contained, since the run or job may be deleted
+ * before delivery.
  */
 import type { ExecutionOutcome } from '../../jobs/execution.ts';
 import type { Happening } from '../../jobs/happening.ts';
@@ -10,7 +10,7 @@ import type { Message, MessageRun, OutputDue, Undelivered } from '../../messages
 
 type ToldJob = Omit<Message['job'], 'nextMs'>;
 
-/** Something that has happened to a job. */
+/** An event to notify about. */
 export interface News {
   readonly type: 'news';
   readonly happening: Happening;
@@ -20,22 +20,22 @@ export interface News {
   readonly nominalMs: number | null;
   readonly run: ToldRun | null;
   readonly endOf?: Message['endOf'];
-  /** Of a fire or a run. */
+  /** The fire's or run's reason. */
   readonly reason: string;
   readonly failures: number;
   readonly heldBack: number;
   readonly summed?: Happening;
   readonly isForPrograms?: true;
-  /** Of a run that had no place, with the tags that it wanted. */
+  /** For a run that found no slot: the node shortage and the required tags. */
   readonly lack?: Lack;
   readonly tags?: Tags | null;
-  /** Nominal times that were missed together. */
+  /** Number of scheduled times missed together. */
   readonly count?: number;
-  /** What was promised, or is usual, where a run is late or slow. */
+  /** The deadline or usual duration that a late or slow run exceeded. */
   readonly limitMs?: number;
 }
 
-/** `outcome` and what follows: of the attempt that decided. */
+/** The added fields describe the deciding attempt. */
 export interface ToldRun extends MessageRun {
   readonly outcome: ExecutionOutcome | null;
   readonly signal: string | null;
@@ -48,21 +48,21 @@ export interface Output extends Omit<OutputDue, 'mayBeRepeated' | 'job'> {
   readonly job: ToldJob;
 }
 
-/** `message/<ms>/<n>`: due at that time. `undelivered/<n>`: given up, the newest ones. */
+/** `message/<ms>/<n>`: due at that time. `undelivered/<n>`: recently abandoned. */
 export interface MessageRow {
   readonly type: 'message';
   readonly about: News | Output;
-  /** Of the entry that has written it: the leader of another term may have sent it. */
+  /** Term of the entry that wrote the row. If the term has changed, an earlier leader may have sent it. */
   readonly term: number;
   readonly sinceMs: number;
-  /** When the last try was settled. */
+  /** When the last attempt's result was recorded. */
   readonly triedMs: number | null;
   readonly tries: number;
-  /** What the last try has not reached; null: all of them, or nobody knows. */
+  /** The channels that the last attempt did not reach; null means all of them, or unknown. */
   readonly undelivered: readonly Undelivered[] | null;
 }
 
-/** In the meta row. */
+/** Stored in the meta row. */
 export interface MessageCounts {
   /** Number of the next row. */
   readonly next: number;
@@ -73,7 +73,7 @@ export interface MessageCounts {
 
 export const NO_MESSAGES: MessageCounts = { next: 0, due: 0, undeliveredFirst: 0, undeliveredNext: 0 };
 
-/** `check/<ms>/<uid>`: all of a job, under the earliest time of them (`checks.ts`). */
+/** `check/<ms>/<uid>`: all checks of a job, keyed by the earliest (`checks.ts`). */
 export interface CheckRow {
   readonly type: 'check';
   readonly checks: readonly Check[];
@@ -82,18 +82,18 @@ export interface CheckRow {
 export interface Check {
   readonly what: 'summary' | 'waiting' | 'not-started' | 'not-succeeded';
   readonly nominalMs: number;
-  /** Logged time from which on it is due. */
+  /** Logged time at which the check is due. */
   readonly atMs: number;
 }
 
-/** What a job's status keeps while somebody is told of the job. */
+/** Notification state in the status row of a job with subscribers. */
 export interface Told {
-  /** The hour in which messages to people are counted, logged time. */
+  /** End of the current throttling hour, in logged time. */
   readonly untilMs: number;
-  /** Of each happening by itself: successes must not hold back a failure. */
+  /** Counted per event type, so that successes cannot suppress a failure. */
   readonly counts: Readonly<Partial<Record<Happening, number>>>;
-  /** Failed runs in a row. */
+  /** Consecutive failed runs. */
   readonly failures: number;
-  /** Its next success is told as `recovered`. */
+  /** The next success is reported as `recovered`. */
   readonly isTroubled: boolean;
 }

@@ -1,7 +1,7 @@
 /**
- * Keeps the waiting runs of a job whose runs must not overlap from starting together. Several can be waiting, because a run that has
- * waited for long lets later ones pass (`long-waits.ts`), or because the job allowed overlaps when they were created. The leader checks
- * this when it places a run, and `apply` checks it again. Known from level 10 on.
+ * Keeps the waiting runs of a job that forbids overlap from starting together. Several can be waiting, because a run in
+ * a long wait lets later ones pass (`long-waits.ts`), or because the job allowed overlaps when they were created. The
+ * leader checks this when it places a run, and `apply` checks it again. Since feature level 10.
  */
 import { partsOfRun } from '../../jobs/ids.ts';
 import { isOneAtATime } from '../../jobs/job.ts';

@@ -1,4 +1,7 @@
-/** Processors of a job: the output of each execution is due for them, like a message. Jobs that were put below level 7 have none. */
+/**
+ * Queues each execution's output for its job's processors, like a notification. Jobs saved below feature level 7 are
+ * excluded.
+ */
 import type { Job } from '../../jobs/job.ts';
 import type { Applying } from './applying.ts';
 import { isAtLevel } from './feature-level.ts';
@@ -9,12 +12,12 @@ import type { ExecutionRow, JobRow, RunRow } from './rows.ts';
 import type { State } from './state.ts';
 import { toldJob } from './told.ts';
 
-/** For the row of a job that is put now. */
+/** Returns the `isProcessed` flag for a job being saved. */
 export function processedFrom(state: State, { processors }: Job): Pick<JobRow, 'isProcessed'> {
   return processors !== null && isAtLevel(state, 7) ? { isProcessed: true } : {};
 }
 
-/** `key`: of an execution that has ended. */
+/** `key` is the row key of a finished execution. */
 export function processOutput(applying: Applying, row: JobRow, run: RunRow, key: string): void {
   const ended = applying.state.get<ExecutionRow>(key) as ExecutionRow;
   const { id, attempt, nodeName, scheduledAtMs, startedMs, exitCode, outputTail, outputBytes } = executionView(

@@ -1,6 +1,7 @@
 /**
- * Promises of a job: that a run begins soon after each nominal time (`must_start_within`), and that one has succeeded by then
- * (`must_succeed_by`). Each stands as a check until a run keeps it. The leader says when its time has come, and then it is broken.
+ * SLA deadlines: after each scheduled time a run must start (`must_start_within`) and succeed (`must_succeed_by`) in
+ * time. Each deadline is a check that a run removes by meeting it. If the leader reports it due first, a notification
+ * is sent.
  */
 import { partsOfRun, runIdOf } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
@@ -22,8 +23,8 @@ import { toldRun } from './told-run.ts';
 import { ledgerTimeOf } from './triggers.ts';
 
 /**
- * Before a run is made for the nominal time, since that may keep them at once. A time that somebody has held back on purpose promises
- * nothing. `succeedByMs`: as the leader read it off the clock.
+ * Adds the deadlines of a scheduled time, unless it was skipped deliberately. Call it before creating the run, which
+ * may meet them immediately. `succeedByMs` is computed by the leader.
  */
 export function addPromises(
   { state }: Applying,
@@ -41,12 +42,12 @@ export function addPromises(
   if (mustSucceedBy !== null && byMs !== undefined) promise('not-succeeded', byMs);
 }
 
-/** Waits that are long by the same minute share a check at its end: a job has few of them, and each finds all that it is for. */
+/** Waits that become long within the same minute share one check at the end of that minute. */
 const TOGETHER_MS = 60_000;
 
 /**
- * A run begins to wait for a place, or an attempt that follows another one: whoever hears of missed times hears of it once it has waited
- * for long. `untilMs`: by then the run is missed, which is told as well.
+ * Schedules a `waiting` notification for when a run's or retry's wait becomes long. There is none if the wait expires
+ * first (`untilMs`), since the miss is reported instead.
  */
 export function watchWait({ state }: Applying, { uid, job }: JobRow, fromMs: number, untilMs: number): void {
   const atMs = Math.ceil((fromMs + LONG_WAIT_MS) / TOGETHER_MS) * TOGETHER_MS;
@@ -54,7 +55,7 @@ export function watchWait({ state }: Applying, { uid, job }: JobRow, fromMs: num
     addCheck(state, uid, { what: 'waiting', nominalMs: fromMs, atMs });
 }
 
-/** Two leaders may both say that a time has come, or that a run is slow: the first one counts. */
+/** Two leaders may both report a due check or a slow run; the first wins. */
 export function applyChecks(applying: Applying, command: Extract<Command, { type: 'check-times' }>): void {
   const { checks, slow, held = [] } = command;
   const { state } = applying;
@@ -83,7 +84,10 @@ function tellSlow(applying: Applying, id: string, limitMs: number): void {
   tell(applying, row, { happening: 'slow', nominalMs: run.scheduledAtMs, run: toldRun(state, run), limitMs });
 }
 
-/** Of several broken promises that are found together, after nobody has led for a while, the last one is told. */
+/**
+ * Sends the notification for a due check. If several of one kind are due together, as after an outage, the caller
+ * passes the last.
+ */
 function tellCheck(applying: Applying, row: JobRow, { what, nominalMs, atMs }: Check): void {
   const { mustStartWithinMs, mustSucceedBy } = row.job;
   if (what === 'summary') return sumUp(applying, row);
@@ -97,10 +101,7 @@ function tellCheck(applying: Applying, row: JobRow, { what, nominalMs, atMs }: C
   tell(applying, row, { happening: what, nominalMs, limitMs: atMs - nominalMs, ...lack });
 }
 
-/**
- * Nobody is told of runs by hand that wait as a whole, since somebody may want hundreds of them to wait for one another; nor of what a
- * pause holds.
- */
+/** Ignores paused jobs, and pending manual runs, since hundreds of those may be queued deliberately. */
 function tellWaiting(applying: Applying, row: JobRow): void {
   const { state, loggedMs } = applying;
   if (pausesNow(state, row.uid, loggedMs).length > 0) return;

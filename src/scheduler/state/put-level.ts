@@ -1,4 +1,7 @@
-/** What a job or a run can do since it was made at a level that knows it. Older rows stay as they were meant. */
+/**
+ * Flags for features enabled by the feature level at which a job or run was saved. Older rows keep their original
+ * meaning.
+ */
 import type { Job } from '../../jobs/job.ts';
 import { mentionsSecrets } from '../../jobs/secrets/references.ts';
 import { isAtLevel } from './feature-level.ts';
@@ -8,12 +11,12 @@ import type { State } from './state.ts';
 
 export type PutLevel = Pick<JobRow, 'isProcessed' | 'readsSecrets'>;
 
-/** For the row of a job that is put now. */
+/** Returns the flags for a job being saved. */
 export function putLevel(state: State, job: Job): PutLevel {
   return { ...processedFrom(state, job), ...secretsFrom(state, job.executorConfig, job.env) };
 }
 
-/** `parts`: of a job or a run, where they can name secrets. */
+/** `parts` are the job's or run's fields that may refer to secrets. */
 export function secretsFrom(state: State, ...parts: readonly unknown[]): Pick<JobRow, 'readsSecrets'> {
   return isAtLevel(state, 8) && mentionsSecrets(parts) ? { readsSecrets: true } : {};
 }

@@ -1,4 +1,4 @@
-/** Rows as views: what clients are shown. Works on the state in memory and, in the api, on rows read from disk. */
+/** Builds client views from rows. Works on the in-memory state and, in the API, on rows read from disk. */
 
 import { partsOfRun } from '../../jobs/ids.ts';
 import { type Pause, pausesOf, type SharedPause } from '../../jobs/pause.ts';
@@ -10,10 +10,10 @@ import { NEVER_MS } from './start-by.ts';
 import type { StatusRow } from './status-row.ts';
 import type { ExecutionView, JobView, MissView, PauseView, RunView } from './views.ts';
 
-/** Anything that has rows by key. */
+/** A key-value source of rows. */
 export interface RowSource {
   get<Row extends StateRow>(key: string): Row | undefined;
-  /** Of more than one job. */
+  /** Pauses by label or of all jobs. */
   readonly pauses: readonly SharedPause[];
 }
 
@@ -45,7 +45,7 @@ export function jobView(source: RowSource, row: JobRow): JobView {
   };
 }
 
-/** Of a child. The failure of a parent keeps only those from running that wait for its success. */
+/** Returns a child job's parent fields. A parent's failure is shown only to a child that needs its success. */
 function parentsView(
   source: RowSource,
   row: JobRow,
@@ -70,7 +70,7 @@ function newestTriggers(source: RowSource, uid: string, { fireHead }: StatusRow)
   return { triggered: { firstMs, lastMs, count, outcome, reason } };
 }
 
-/** The one that holds the job back longest. */
+/** Returns the pause that ends last. */
 export function longestPause(pauses: readonly PauseView[]): PauseView | null {
   let longest: PauseView | null = null;
   for (const pause of pauses) {
@@ -90,7 +90,7 @@ function parentStatus(source: RowSource, name: string): NonNullable<JobView['par
   return parent.job.disabled ? 'disabled' : (source.get<StatusRow>(keys.status(parent.uid)) as StatusRow).status;
 }
 
-/** The newest may still wait or run. Of a job with more of them at once nothing is said. */
+/** The newest fires may still be open. With this many open fires, no miss is reported. */
 const LOOKS_MAX = 3;
 
 export function newestMiss(source: RowSource, uid: string, fireHead: number | null): MissView | null {
@@ -161,7 +161,10 @@ export function finishedRun(
   return { run: runView(run), executions, job: job === undefined ? null : jobView(source, job) };
 }
 
-/** Ended runs of a job whose numbers are below `before`: the newest first, then older ones that failed. Numbers may lack. */
+/**
+ * Yields a job's ended runs numbered below `before`, newest first, then its older retained failures. Numbers may have
+ * gaps.
+ */
 export function* keptRuns(
   source: Pick<RowSource, 'get'>,
   uid: string,
@@ -178,7 +181,10 @@ export function* keptRuns(
   }
 }
 
-/** Since when the history of a job is whole: all runs that ended, and all that failed, after it are kept. Null: since its put. */
+/**
+ * Returns the times after which all ended runs, and all failed runs, are still retained. Null means since the job was
+ * created.
+ */
 export function historyOf(
   source: Pick<RowSource, 'get'>,
   uid: string,
@@ -189,7 +195,7 @@ export function historyOf(
   return { allMs, failuresMs: status.failuresSinceMs === null ? allMs : status.failuresSinceMs || null };
 }
 
-/** Of all targets of a run, oldest attempt first within each target. */
+/** Returns all executions of a run, ordered by target and then by attempt. */
 export function executionsOf(source: RowSource, uid: string, run: RunRow): readonly ExecutionView[] {
   const executions: ExecutionView[] = [];
   const [, key] = partsOfRun(run.id);

@@ -1,4 +1,7 @@
-/** What admins keep under a name for the whole cluster, such as tokens of clients. A new kind is an entry of `Records` and of `MOST`. */
+/**
+ * Records: named cluster-wide objects (tokens, secrets and calendars). To add a kind, extend `Records` and
+ * `RECORDS_MAX`.
+ */
 import { noSuch } from '../../base/errors.ts';
 import { isSameJson } from '../../base/same-json.ts';
 import type { Signed } from '../../jobs/caller.ts';
@@ -8,51 +11,54 @@ import { type Applied, type Applying, refused } from './applying.ts';
 import { type CalendarRecord, isCalendarNamed, nextChange, nextVersion } from './calendars.ts';
 import { keys } from './row-keys.ts';
 
-/** What a token is for; absent fields limit nothing. */
+/** Restrictions on a token; an absent field restricts nothing. */
 export interface TokenLimits {
-  /** Names of jobs, in which `*` stands for any text. */
+  /** Job name patterns, with `*` as a wildcard. */
   readonly jobs?: readonly string[];
-  /** Labels that a job has, all of them. */
+  /** Labels that a job must all have. */
   readonly labels?: Readonly<Record<string, string>>;
-  /** Tags that a job asks of its nodes, all of them. */
+  /** Node tags that a job must all require. */
   readonly nodes?: Readonly<Record<string, string>>;
-  /** What `su` of a job may say, beside nothing. */
+  /** Allowed values of a job's `su`, which may also be unset. */
   readonly su?: readonly string[];
-  /** Names of secrets that a job may name, in which `*` stands for any text. */
+  /** Patterns of the secrets that a job may use, with `*` as a wildcard. */
   readonly secrets?: readonly string[];
 }
 
 export interface Records {
-  /** `token/<name>`: what a client may do who brings it. */
+  /** `token/<name>`: the permissions of the token's bearer. */
   readonly token: {
     /** SHA-256 of the token, hex. */
     readonly hash: string;
     readonly role: Role;
     readonly limits?: TokenLimits;
-    /** Absent: never. */
+    /** Absent if the token never expires. */
     readonly expiresMs?: number;
   };
-  /** `secret/<name>`: what options, headers and environment of jobs can name. */
+  /** `secret/<name>`: a value that a job's options, headers and environment can refer to. */
   readonly secret: {
-    /** As `SecretBox` has sealed it. */
+    /** Encrypted by `SecretBox`. */
     readonly sealed: string;
   };
-  /** `calendar/<name>`: when jobs that name it do not run. Known from level 9 on. */
+  /** `calendar/<name>`: times when jobs that use it do not run. Since feature level 9. */
   readonly calendar: CalendarRecord;
 }
 
 export type RecordKind = keyof Records;
 
-/** How many there may be. */
+/** Maximum number of records per kind. */
 const MOST: Readonly<Record<RecordKind, number>> = { token: 1_000, secret: 1_000, calendar: 1_000 };
 
-/** Null: it is deleted. */
+/** A null value deletes the record. */
 export type RecordChange = {
   readonly [Kind in RecordKind]: { readonly kind: Kind; readonly name: string; readonly value: Records[Kind] | null };
 }[RecordKind] & {
   /** Refused if there is a record of this name. */
   readonly isNew?: true;
-  /** Of a secret that is encrypted anew: as it was. One that was set or deleted meanwhile stays as it is, and so does who has set it. */
+  /**
+   * For key rotation: the previous ciphertext. The change is skipped if the secret no longer has it, and keeps the
+   * secret's author.
+   */
   readonly instead?: string;
 };
 
@@ -64,7 +70,7 @@ export interface RecordRow<Kind extends RecordKind = RecordKind> extends Signed 
   readonly modifiedMs: number;
 }
 
-/** How many records there are, and the index of the last entry that changed one: servers read them anew when it moves. */
+/** Record counts, and the index of the last entry that changed a record. Servers reload the records when it changes. */
 export interface RecordCounts extends Partial<Readonly<Record<RecordKind, number>>> {
   readonly index: number;
 }
@@ -91,7 +97,7 @@ export function setRecord({ state, index, loggedMs, signature }: Applying, chang
     if (!NAME.test(name)) return refused('invalid', `'${name.slice(0, 80)}' is no name of a ${kind}: ${RECORD_NAME}`);
     if (known === undefined && count >= MOST[kind])
       return refused('overloaded', `there are ${MOST[kind]} ${kind}s already: delete one first`);
-    // Jobs put calendars again each day, and no job has to be planned anew for that.
+    // Calendars are often re-uploaded daily; an identical one must not cause replanning.
     if ('closed' in value && isSameJson(calendar?.closed, value.closed)) return DONE;
     const createdMs = known?.createdMs ?? loggedMs;
     const stored = 'closed' in value ? nextVersion(calendar, value, changed) : value;

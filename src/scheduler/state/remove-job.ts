@@ -1,7 +1,7 @@
 /**
- * Deleting a job: its name is free and its schedule ends with the entry; its runs and fires go in the same entry when
- * they are few, else bit by bit, by `purge` commands. Running attempts go on; their results are dropped, and only the
- * units that they hold are remembered (`held-units.ts`).
+ * Deletes jobs. The name and schedule go immediately; runs and fires go in the same entry if they are few, and
+ * otherwise through later `purge` commands. Running attempts continue: their results are discarded, and only their
+ * units are tracked (`held-units.ts`).
  */
 import { executionIdOf } from '../../jobs/ids.ts';
 import { isFinished } from '../../jobs/run.ts';
@@ -21,7 +21,7 @@ import type { ExecutionRow, FinishedRow, FireRow, JobRow, RunRow } from './rows.
 import { freeKey } from './run-keys.ts';
 import { dropLine } from './run-lines.ts';
 
-/** Rows removed by one entry, about. */
+/** Approximate number of rows that one entry removes. */
 const REMOVED_PER_ENTRY = 200;
 
 export function removeJob(applying: Applying, row: JobRow): void {
@@ -39,7 +39,7 @@ export function removeJob(applying: Applying, row: JobRow): void {
   state.delete(keys.job(uid));
   state.delete(keys.status(uid));
   state.meta = { ...state.meta, jobs: state.meta.jobs - 1, namesIndex: applying.index };
-  // Runs that a client has had deleted may not be gone yet.
+  // An earlier purge of ended runs may still be in progress.
   const { finishedFirst, failedFirst = status.failedFirst } = state.get<PurgeRow>(keys.purge(uid)) ?? status;
   state.put(keys.purge(uid), {
     type: 'purge',
@@ -73,7 +73,10 @@ export function purge(applying: Applying, uid: string): void {
 
 const ROWS_OF_DELAYED = 4;
 
-/** `removed` counts rows, near enough: a run may have a thousand targets. */
+/**
+ * Performs one purge step, or returns null when done. `removed` estimates the rows, since a run may have a thousand
+ * targets.
+ */
 function purgeOne(applying: Applying, uid: string, row: PurgeRow): { rest: PurgeRow; removed: number } | null {
   const { state } = applying;
   if (row.openHead !== null) {
@@ -132,8 +135,9 @@ function dropWait({ state, events }: Applying, run: string, ordinal: number | nu
 }
 
 /**
- * Of a run that is too large for one entry, removes attempts of its last target, and gives their number; 0: the rest fits. The run's
- * row says how many targets are left. An open run goes at once if it holds units of shared limits, since all its attempts count.
+ * Shrinks a run that is too large for one entry by removing attempts of its last target. Returns the rows removed, or 0
+ * if the rest fits. An active run that holds shared-limit units is removed whole, because its attempts must be counted
+ * together.
  */
 function dropPart(applying: Applying, uid: string, key: string | undefined): number {
   const { state } = applying;
@@ -158,7 +162,7 @@ function dropPart(applying: Applying, uid: string, key: string | undefined): num
   return attempts - left + 1;
 }
 
-/** A run that is kept no longer, and that later entries remove. `number`: in its list. */
+/** Defers the removal of a run to later `purge` entries. `number` is its position in the list. */
 export function leaveToPurge(
   { state, events }: Applying,
   uid: string,
@@ -181,7 +185,7 @@ export function leaveToPurge(
   if (known === undefined) events.push({ type: 'purge-left', uid });
 }
 
-/** Removes an ended run by its key in one of the lists of its job, with its executions. */
+/** Removes an ended run and its executions, given its key in the finished or failed list. */
 export function dropListedRun(applying: Applying, uid: string, key: string): RunRow | undefined {
   const { state } = applying;
   const listed = state.get<FinishedRow>(key);
@@ -190,7 +194,7 @@ export function dropListedRun(applying: Applying, uid: string, key: string): Run
   return dropRun(applying, uid, listed.run);
 }
 
-/** Removes a run's row and all its executions; answers with the run as it was. */
+/** Removes a run and all its executions, and returns the removed row. */
 function dropRun(applying: Applying, uid: string, key: string): RunRow | undefined {
   const { state } = applying;
   const run = state.get<RunRow>(keys.run(uid, key));

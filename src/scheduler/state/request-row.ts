@@ -1,34 +1,38 @@
-/** The row by which a repeated call gets its first answer. */
+/** The stored response that makes a repeated request idempotent. */
 import type { JobChange, Refusal } from './intent.ts';
 import type { RestoreProgress } from './restore-rows.ts';
 import type { JobView } from './views.ts';
 
-/** One job of a list that was put. */
+/** One job of a `put-jobs` response. */
 export interface StoredJob {
   readonly uid: string;
   readonly name: string;
   readonly change: JobChange;
 }
 
-/** `request/<scope>`: the answer that a repeat gets. `request/<call id>`: the refusal that copies of the call get. */
+/**
+ * `request/<scope>`: the response for repeats. `request/<call id>`: the refusal for a server's copies of the request.
+ */
 export interface RequestRow {
   readonly type: 'request';
   readonly bodyHash: string;
-  /** Logged time at which it came to its place in the list. */
+  /** Logged time at which the row was appended to the expiry list. */
   readonly atMs: number;
-  /** Logged time of the call, if that is another; known from level 7 on. */
+  /** Logged time of the request, if different. Since feature level 7. */
   readonly calledMs?: number;
-  /** It is not in the list, since its run is delayed, and comes back when that begins. Known from level 9 on. */
+  /** The row is out of the expiry list while its run is delayed. Since feature level 9. */
   readonly isAside?: true;
-  /** Scope of the next one in the order of time. */
+  /** Scope of the next row in the expiry list. */
   readonly newer: string | null;
   readonly answer:
     | { readonly type: 'job'; readonly uid: string; readonly name: string; readonly isNew: boolean }
-    /** Null: nothing was done for it. */
+    /** Null for a job that was not saved. */
     | { readonly type: 'jobs'; readonly jobs: readonly (StoredJob | null)[] }
-    /** The rows are gone, so the answer carries what it shows. */
+    /** The job's rows are gone, so the response includes its view. */
     | { readonly type: 'deleted'; readonly job: JobView }
-    /** `callId`: of the call that began the run, whose copies are no repeats; known from level 9 on. */
+    /**
+     * `callId` identifies the request that created the run; its copies do not count as repeats. Since feature level 9.
+     */
     | { readonly type: 'run'; readonly run: string; readonly callId?: string }
     | {
         readonly type: 'runs';

@@ -1,10 +1,10 @@
 /**
- * Request ids: the answer to each mutating call is kept for ten minutes of logged time, so that a repeat, by a client or by a server
- * that forwarded the call, gets the first answer instead of a second effect. If the call began a run, the ten minutes begin when the
- * run ends. A refusal is kept for the copies of its call only: if a job was not there, the same call must not delete it a second
- * later, but the client may ask again.
+ * Idempotency. The response to each mutating request is kept for ten minutes of logged time, so that a repeat by the
+ * client or a forwarding server gets the first response and has no second effect. If the request created a run, the ten
+ * minutes start when the run ends. A refusal is kept only for copies of the same call: a delete that found no job must
+ * not succeed a second later, but the client may try again.
  *
- *   oldest ──► … ──► newest     a row that still counts when it is the oldest after ten minutes goes to the other end
+ *   oldest ──► … ──► newest     a row that is still valid when it reaches the old end is appended again
  */
 import { sha256Hex } from '../../base/hash.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
@@ -31,12 +31,12 @@ import type { State } from './state.ts';
 
 export const ANSWER_KEPT_MS = 600_000;
 /**
- * Old answers dropped by one entry at most. After many calls at once and a silence those that are left still count, so that an id
- * that is used again would get the answer of then.
+ * Maximum expired responses dropped per entry. Below feature level 7, rows left over after a burst would still answer a
+ * reused id.
  */
 const DROPPED_PER_ENTRY = 100;
 const DROPPED_BELOW_LEVEL_6 = 4;
-/** An answer goes so much early: most runs are short, and their rows need no second place in the list. */
+/** A response may expire this much early, so that the rows of short runs need not be appended again. */
 const EARLY_MS = 60_000;
 
 export function callOf(submission: Submission, callId: string, awaitsEnd = false): WriteCall {
@@ -52,8 +52,8 @@ export function callOf(submission: Submission, callId: string, awaitsEnd = false
 }
 
 /**
- * What all servers understand of it. A job leaves without the fields that some do not know yet: they would leave them out of the
- * job's row, and yet keep them in the answer to a deletion.
+ * Strips the fields that the cluster's feature level does not support. Older servers would omit them from the job's row
+ * but keep them in the response to a deletion.
  */
 export function knownToAll(state: State, given: Submission): Submission {
   const { by: _by, ...unsigned } = given;
@@ -75,12 +75,12 @@ function belowLevel10<Run extends { readonly change?: RunChange }>(run: Run): Ru
   return run.change === undefined ? run : { ...run, change: withoutSupplied(run.change) };
 }
 
-/** The empty text is part of what released builds hash: their answers count after an upgrade. */
+/** The empty string is part of the hash in released builds, whose stored responses must stay valid after an upgrade. */
 export function scopeOf({ intent, requestId }: Pick<Submission, 'intent' | 'requestId'>): string {
   return sha256Hex(JSON.stringify(['', operationOf(intent), nameOf(intent), requestId])).slice(0, 40);
 }
 
-/** To enable and to disable are two requests, though one intent; so are to pause and to resume. */
+/** Enable and disable share an intent type but are distinct operations, as are pause and resume. */
 function operationOf(intent: Intent): string {
   if (intent.type === 'set-pause') return intent.pause === null ? 'resume' : 'pause';
   if (intent.type !== 'toggle-job' || intent.disabled === undefined) return intent.type;
@@ -88,12 +88,12 @@ function operationOf(intent: Intent): string {
 }
 
 /**
- * The first answer to this request, if that still counts; a refusal if the id came with another body then. `sinceMs`: ten minutes
- * ago. A row may be there for longer, and below level 7 it counts for as long in `apply`.
+ * Returns the stored response to this request, or a refusal if the id was used with another body. Rows older than
+ * `sinceMs` are ignored, except in `apply` below feature level 7.
  */
 export function repeatedAnswer(state: State, request: RequestKey, sinceMs = keptSinceMs(state)): Result | undefined {
   const { scope, callId } = request;
-  // There are seldom refusals, and the count saves each new call a look at the disk.
+  // Refusals are rare, and checking their count first saves a disk read for each new request.
   const refusal = () => (state.meta.refusals === 0 ? undefined : countedRow(state, callId, sinceMs));
   const own = countedRow(state, scope, sinceMs);
   const isAnother = own?.bodyHash === request.bodyHash && isWantedAgain(state, request, own);
@@ -109,7 +109,10 @@ export function repeatedAnswer(state: State, request: RequestKey, sinceMs = kept
   return rebuild(state, row, request);
 }
 
-/** The run is named, so that a call that is sent twice runs the job once more only. */
+/**
+ * Whether the request asks to repeat its unsuccessful run. It specifies the run, so a duplicate request repeats it only
+ * once.
+ */
 function isWantedAgain(state: State, { again }: RequestKey, { answer }: RequestRow): boolean {
   if (answer.type !== 'run' || answer.run !== again || !isAtLevel(state, 9)) return false;
   const run = state.get<RunRow>(keys.run(...partsOfRun(answer.run)));
@@ -120,7 +123,7 @@ function keptSinceMs(state: State): number {
   return isAtLevel(state, 7) ? state.meta.loggedMs - ANSWER_KEPT_MS : 0;
 }
 
-/** Undefined also if the call came before, and so did the end of its run. */
+/** Returns the row unless both the request and the end of its run are older than `sinceMs`. */
 function countedRow(state: State, key: string, sinceMs: number): RequestRow | undefined {
   const row = state.get<RequestRow>(keys.request(key));
   if (row === undefined) return undefined;
@@ -139,12 +142,12 @@ export function keepAnswer(applying: Applying, request: RequestKey, given: Reque
   const answer = given.type === 'run' && isAtLevel(state, 9) ? { callId, ...given } : given;
   const scope = answer.type === 'refused' ? request.callId : request.scope;
   const known = isAtLevel(state, 7) ? state.get<RequestRow>(keys.request(scope)) : undefined;
-  // The answer of then counts no longer. Its row keeps its place in the list.
+  // Overwrite an expired response, keeping the row's position in the list.
   if (known !== undefined) state.put(keys.request(scope), { ...known, bodyHash, calledMs: loggedMs, answer });
   else append(state, scope, { type: 'request', bodyHash, atMs: loggedMs, newer: null, answer });
 }
 
-/** Behind all others, in the order of time. */
+/** Appends a row to the expiry list. */
 function append(state: State, scope: string, row: RequestRow): void {
   const { requests, refusals, requestOldest, requestNewest } = state.meta;
   if (requestNewest !== null) {
@@ -161,7 +164,7 @@ function append(state: State, scope: string, row: RequestRow): void {
   };
 }
 
-/** Called with every entry; time passes by logged time only. */
+/** Expires responses by logged time. Called for every entry. */
 export function dropOldAnswers({ state, loggedMs }: Applying): void {
   const most = isAtLevel(state, 6) ? DROPPED_PER_ENTRY : DROPPED_BELOW_LEVEL_6;
   const oldMs = loggedMs - ANSWER_KEPT_MS;
@@ -180,10 +183,10 @@ export function dropOldAnswers({ state, loggedMs }: Applying): void {
     };
     const calledMs = row.calledMs ?? row.atMs;
     const delayed = delayedRun(state, row);
-    // A million of these may wait for months.
+    // Take the row out of the list: a million delayed runs may wait for months.
     if (delayed?.request === requestOldest)
       state.put(keys.request(requestOldest), { ...row, calledMs, newer: null, isAside: true });
-    // A call that came to the delayed run of an earlier one needs no answer for longer: its key finds the run.
+    // A request deduplicated onto another's delayed run can expire, since its key still finds the run.
     else if (calledMs > oldMs || (delayed === undefined && hasRunSince(state, row, oldMs + EARLY_MS)))
       append(state, requestOldest, { ...row, atMs: loggedMs, calledMs, newer: null });
   }
@@ -194,7 +197,7 @@ function delayedRun(state: State, { answer }: RequestRow): RunRow | undefined {
   return run?.state === 'delayed' ? run : undefined;
 }
 
-/** The run begins: from now on the answer is one of the others. */
+/** Returns a delayed run's response to the expiry list when the delay ends. */
 export function listAside({ state, loggedMs }: Applying, scope: string): void {
   const row = state.get<RequestRow>(keys.request(scope));
   if (row?.isAside !== true) return;
@@ -202,13 +205,13 @@ export function listAside({ state, loggedMs }: Applying, scope: string): void {
   append(state, scope, { ...answer, atMs: loggedMs });
 }
 
-/** The run is gone. */
+/** Deletes the response of a delayed run that was removed. */
 export function forgetAside({ state }: Applying, scope: string): void {
   const key = keys.request(scope);
   if (state.get<RequestRow>(key)?.isAside === true) state.delete(key);
 }
 
-/** The row keeps what the answer was about; the rest is read from the rows as they are now. */
+/** Rebuilds a response from the ids stored in the row and the current state. */
 function rebuild(state: State, row: RequestRow, { callId }: RequestKey): Result {
   const { answer } = row;
   if (answer.type === 'refused' || answer.type === 'node' || answer.type === 'record' || answer.type === 'noted')
@@ -242,7 +245,7 @@ function noLongerKept(run: string): Refusal {
   return { type: 'refused', code: 'not-found', message: `run ${run} was made, and is no longer kept` };
 }
 
-/** What was not done may be asked for again, as a call that was refused. */
+/** A job that was not saved may be submitted again, like a refused request. */
 function rebuildJob(state: State, stored: StoredJob | null): JobResult {
   if (stored === null) return { type: 'later' };
   const job = jobRow(state, stored.uid);

@@ -1,10 +1,10 @@
 /**
- * A backup becomes the state of a new cluster, by entries of its log:
+ * Restores a backup into a new cluster through log entries:
  *
- *   begin ──► rows … ──► end ──► the leader ends what was open in the backup ──► restored
- *             in the order of keys      finish lost:restored, expire missed:restored
+ *   begin ──► rows … ──► end ──► the leader ends the backup's active runs ──► restored
+ *             in key order       finish lost:restored, expire missed:restored
  *
- * Until then nothing runs, and other changes are refused. One that was cut off goes on behind the last row that is here.
+ * Until then nothing runs and other changes are refused. An interrupted restore resumes after the last row received.
  */
 
 import { type Applied, type Applying, refused } from './applying.ts';
@@ -20,7 +20,7 @@ import { keys } from './row-keys.ts';
 import type { MetaRow, NodeRow, StateRow } from './rows.ts';
 import type { State } from './state.ts';
 
-/** The same for all steps of one restore. */
+/** `backup` is the same for all steps of one restore. */
 export type RestoreStep = { readonly backup: string } & (
   | { readonly step: 'begin'; readonly level: number; readonly version: string }
   | { readonly step: 'rows'; readonly rows: readonly RestoredRow[] }
@@ -29,7 +29,7 @@ export type RestoreStep = { readonly backup: string } & (
 
 export type RestoredRow = readonly [key: string, row: WrittenRow];
 
-/** How far a restore is. */
+/** `after` is the key of the last row received. */
 export interface RestoreProgress {
   readonly after: string;
   readonly rows: number;
@@ -37,8 +37,8 @@ export interface RestoreProgress {
 }
 
 /**
- * Which rows a new cluster takes over. `record`: unless there is one of that name, since an admin may hold the token. Nodes
- * and answers belong to the cluster that wrote them, and messages that were due then have been sent since.
+ * Row types that a restore copies. Nodes and responses belong to the old cluster, and its notifications have been sent
+ * since. A record never replaces an existing one, since an admin may be using that token.
  */
 const TAKEN: Readonly<Record<StateRow['type'], boolean>> = {
   meta: true,
@@ -76,7 +76,7 @@ export function isKnownKind({ type }: StateRow): boolean {
   return Object.hasOwn(TAKEN, type);
 }
 
-/** Whose value counts, where both clusters have one. */
+/** Which cluster's value each meta field takes. */
 const META: Readonly<Record<keyof MetaRow, 'backup' | 'own'>> = {
   type: 'own',
   appliedIndex: 'own',
@@ -157,7 +157,7 @@ function isOfPartialState([key, written]: RestoredRow): boolean {
 
 function begin(state: State, backup: string): void {
   const { audit, ...meta } = state.meta;
-  // The record of the backup has the same keys.
+  // The backup's audit log uses the same keys.
   for (const list of AUDIT_LISTS) {
     const { first, next } = audit?.[list] ?? { first: 0, next: 0 };
     for (let number = first; number < next; number += 1) state.delete(keys.audit(list, number));
@@ -170,7 +170,7 @@ function refusalOf(
   { backup, level, version }: Extract<RestoreStep, { step: 'begin' }>,
 ): string | undefined {
   if (meta.restored?.backup === backup) return 'the cluster was restored from this backup already';
-  // Ids of jobs that were here could be those of jobs of the backup, and rows of them may be left.
+  // Uids of earlier jobs could collide with the backup's, and their rows may remain.
   if (meta.jobs > 0 || meta.namesIndex > 0)
     return `the cluster has ${meta.jobs > 0 ? '' : 'had '}jobs, and a whole backup goes into a new one only; --jobs-only adds jobs to this one`;
   if (level <= meta.featureLevel) return undefined;
@@ -199,7 +199,7 @@ function takeMeta({ state }: Applying, backup: MetaRow): void {
   const taken = Object.fromEntries(
     Object.entries(backup).filter(([field]) => META[field as keyof MetaRow] === 'backup'),
   ) as Partial<MetaRow>;
-  // It never goes back, and rows of the backup may be as new as that.
+  // Logged time must not precede any row of the backup.
   const loggedMs = Math.max(meta.loggedMs, backup.loggedMs);
   const own = isAtLevel(state, 9) ? presentOffset(meta, loggedMs) : (meta.indexOffset ?? 0);
   const indexOffset = Math.max(own, idIndex(backup) + INDEX_GAP - meta.appliedIndex);
@@ -215,11 +215,13 @@ function takeRecord({ state, index }: Applying, key: string, row: RecordRow): vo
   state.meta = { ...state.meta, records: { ...records, [kind]: count + 1, index } };
 }
 
-/** All that was open in the backup has an outcome. What is due since then is not: `untilMs`. */
+/**
+ * Finishes a restore once all its active runs have ended. The outcomes of scheduled times up to `untilMs` are unknown.
+ */
 export function endRestore({ state, index, loggedMs, events }: Applying): void {
   const { restoring, ...meta } = state.meta;
   if (restoring?.isComplete !== true) return;
-  // A calendar of this cluster may have taken the place of that by which a job was planned.
+  // A calendar of this cluster may have replaced one that a job was planned with.
   const calendars = meta.records?.calendar === undefined ? {} : { calendarsChanged: nextChange(meta, loggedMs) };
   const subjects = meta.subjectsIndex === undefined ? {} : { subjectsIndex: index };
   const restored = { backup: restoring.backup, untilMs: loggedMs };
@@ -228,19 +230,19 @@ export function endRestore({ state, index, loggedMs, events }: Applying): void {
 }
 
 export interface Recovery {
-  /** What the state is called that the new cluster begins with. */
+  /** Identifies the state from which the new cluster starts. */
   readonly backup: string;
   readonly term: number;
-  /** Of this build. */
+  /** This build's feature level and version. */
   readonly level: number;
   readonly version: string;
   readonly nowMs: number;
-  /** nodeIds of the server. */
+  /** The server's old and new node ids. */
   readonly oldNode: string;
   readonly node: string;
 }
 
-/** The state of one server goes on as that of a new cluster, by the same rules: in the place of an entry of the log. */
+/** Turns one server's state into that of a new cluster, like a completed restore. Takes the place of a log entry. */
 export function beginRecovery(state: State, { backup, term, level, version, nowMs, oldNode, node }: Recovery): void {
   const { meta } = state;
   const row = state.get<NodeRow>(keys.node(oldNode));
@@ -250,7 +252,7 @@ export function beginRecovery(state: State, { backup, term, level, version, nowM
   }
   state.meta = {
     ...meta,
-    // Those who join run this build or a newer one.
+    // Joining servers run this build or a newer one.
     ...(level > meta.featureLevel ? { featureLevel: level, featureVersion: version } : {}),
     appliedIndex: meta.appliedIndex + 1,
     appliedTerm: term,

@@ -1,17 +1,17 @@
-/** What the state notes of a backup that it was restored from. */
+/** The meta row's record of a restore. */
 
-/** In the meta row until `restored` takes its place. */
+/** A restore in progress. */
 export interface Restoring {
-  /** Which backup: the checksum of its file, or what `carillon cluster recover` calls the state that it began with. */
+  /** The backup file's checksum, or the id that `carillon cluster recover` gave the state. */
   readonly backup: string;
-  /** The key of the last row that is here, in the order of keys. */
+  /** Key of the last row received; rows arrive in key order. */
   readonly after: string;
   readonly rows: number;
-  /** All rows are here, and the leader ends the runs that were open in the backup. */
+  /** All rows have arrived, and the leader is ending the backup's active runs. */
   readonly isComplete?: true;
 }
 
-/** Rows are missing: a backup of this state would be none. */
+/** Whether rows are still missing, in which case the state must not be backed up. */
 export function isPartial({ restoring }: { readonly restoring?: Restoring }): boolean {
   return restoring !== undefined && restoring.isComplete !== true;
 }
@@ -21,9 +21,9 @@ export const WHY_PARTIAL =
 
 export interface Restored {
   readonly backup: string;
-  /** Logged time. Nobody knows what has become of the nominal times up to here that the backup does not tell of. */
+  /** Logged time. Scheduled times up to here have an unknown outcome unless the backup records one. */
   readonly untilMs: number;
 }
 
-/** The reason of attempts and waits that a restore has ended. */
+/** The reason given to attempts and waits that a restore ends. */
 export const RESTORED = 'restored';

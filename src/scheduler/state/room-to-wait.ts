@@ -1,4 +1,7 @@
-/** Whether the cluster takes a run that nobody has to start: the last tenth is left to what falls due, which nobody can be refused. */
+/**
+ * Backpressure: requested runs are refused at this share of `pendingRunsMax`. The rest is reserved for scheduled runs,
+ * which have no caller to refuse.
+ */
 import { isAtLevel } from './feature-level.ts';
 import type { Refusal } from './intent.ts';
 import { LATER_MAX } from './later.ts';
@@ -19,7 +22,7 @@ export function tooManyWait(state: State): Refusal {
   return { type: 'refused', code: 'overloaded', message: `${waits} ${remedy}` };
 }
 
-/** Why no further run is delayed; undefined: there is room. */
+/** Returns a refusal if the limit on delayed runs is reached. */
 export function tooManyDelayed({ meta: { later = 0 } }: State): Refusal | undefined {
   if (later < LATER_MAX) return undefined;
   const message = `${later} runs are delayed already, as many as the cluster takes: stop some, or try again later`;

@@ -1,11 +1,11 @@
-/** Rows as they are written: JSON with the version of its form. */
+/** Encodes rows as JSON with a format version. */
 import { withDefaults, withoutDefaults } from '../../base/defaults.ts';
 import { fullJob, shortJob } from '../../jobs/job.ts';
 import { checkVersion } from './feature-level.ts';
 import type { StateRow } from './rows.ts';
 import { NEW_STATUS, type StatusRow } from './status-row.ts';
 
-/** 2: jobs and their status without what is at its default. */
+/** Version 2 omits job and status fields that have their default value. */
 const ROW_VERSION = 2;
 
 export function encodeRow(row: StateRow): Uint8Array {
@@ -21,7 +21,7 @@ export function decodeRow<Row extends StateRow>(bytes: Uint8Array): Row {
   return readRow<Row>(JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8')));
 }
 
-/** A row as JSON has it. */
+/** A row's JSON form. */
 export type WrittenRow = readonly [version: number, row: object];
 
 export function readRow<Row extends StateRow>([version, written]: WrittenRow): Row {

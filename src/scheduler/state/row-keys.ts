@@ -1,4 +1,4 @@
-/** The keys of all rows. Their text order is the order in which lists are read. */
+/** The keys of all rows. Range scans rely on their lexicographic order. */
 import { uidFromKey, uidKey } from '../../jobs/ids.ts';
 import type { AuditList } from './audit-rows.ts';
 import type { RecordKind } from './records.ts';
@@ -12,7 +12,7 @@ export const keys = {
   generation: (uid: string, generation: number) => `generation/${uidKey(uid)}/${padded(generation, 8)}`,
   due: (nextMs: number, uid: string) => `due/${padded(nextMs, 15)}/${uidKey(uid)}`,
   run: (uid: string, key: string) => `run/${uidKey(uid)}/${key}`,
-  /** `id`: of a run, or of a key as `run-keys.ts` writes it. */
+  /** `id` is that of a run, a batch or a run key (`run-keys.ts`). */
   later: (atMs: number, id: string) => `later/${padded(atMs, 15)}/${id}`,
   batch: (id: string) => `batch/${id}`,
   line: (uid: string, hash: string) => `line/${uidKey(uid)}/${hash}`,
@@ -38,14 +38,14 @@ export const keys = {
   versions: (name: string) => `versions/${escaped(name)}`,
   version: (name: string, number: number) => `version/${escaped(name)}/${padded(number, 8)}`,
   check: (atMs: number, uid: string) => `check/${padded(atMs, 15)}/${uidKey(uid)}`,
-  /** After all rows of an index by time up to and with an instant. */
+  /** Returns the exclusive upper bound of a time index for rows up to and including `untilMs`. */
   endOf: (index: 'due' | 'later' | 'message' | 'check', untilMs: number) => `${index}/${padded(untilMs + 1, 15)}`,
   partsOfDue: (key: string): [uid: string, nextMs: number] => [uidOfKey(key), Number(key.split('/')[1])],
-  /** Of keys that end with one, such as those of status rows. */
+  /** Returns the uid at the end of a key, such as a status key. */
   uidAtEnd: (key: string) => uidOfKey(key),
 };
 
-/** One entry asks for these of the same job again and again; a text that is used twice is hashed once. */
+/** Caches the last job's keys: an entry uses them repeatedly, and a reused string is hashed only once. */
 function keysOfJob(uid: string): typeof recent {
   if (uid !== recent.uid) recent = { uid, job: `job/${uidKey(uid)}`, status: `status/${uidKey(uid)}` };
   return recent;
@@ -55,19 +55,18 @@ let recent = { uid: '', job: '', status: '' };
 
 const LONE_SURROGATE = /\p{Surrogate}/gu;
 
-/** A text with half a character names no job; it must not throw. */
+/** Replaces lone surrogates, on which `encodeURIComponent` throws. No job has such a name. */
 function escaped(name: string): string {
   return encodeURIComponent(name.replace(LONE_SURROGATE, '\ufffd'));
 }
 
-/** The uid at the end of a key. */
 function uidOfKey(key: string): string {
   const uid = uidFromKey(key.slice(key.lastIndexOf('/') + 1));
   if (uid === undefined) throw new Error(`no uid in key ${key}`);
   return uid;
 }
 
-/** Decimal, with zeros in front, so that text order is number order. */
+/** Zero-pads a number so that lexicographic order equals numeric order. */
 export function padded(value: number, width: number): string {
   return String(value).padStart(width, '0');
 }

@@ -1,7 +1,7 @@
 /**
- * The replicated state is rows; this file shows all of them, and `row-keys.ts` their keys (`gone-rows.ts` has those that deleted jobs
- * leave). Rows are keyed by fixed-width uid, so a name's rows never mix with another's. The rows of a job hang on lists
- * whose ends stand in its status row (open runs, finished runs, fires): `apply` only ever gets rows by key, it never scans.
+ * The row types of the replicated state; `row-keys.ts` has their keys. Keys use fixed-width uids, so one job's rows
+ * never mix with another's. `apply` never scans: it reaches a job's active runs, finished runs and fires through lists
+ * whose ends are in the status row. Property order is part of the stored bytes.
  */
 
 import type { Caller, Signed } from '../../jobs/caller.ts';
@@ -36,74 +36,74 @@ export interface MetaRow extends ClusterLevel {
   readonly type: 'meta';
   readonly appliedIndex: number;
   readonly appliedTerm: number;
-  /** Logged time: the greatest `nowMs` of any applied command. Never goes back. */
+  /** Logged time: the greatest `nowMs` of any applied command. */
   readonly loggedMs: number;
   /** '' before genesis. */
   readonly cluster: string;
   readonly settings: ClusterSettings;
   readonly jobs: number;
-  /** Index of the last entry that added or removed a name: lists keep what they know of the order until it changes. */
+  /** Index of the last entry that added or removed a job name. Listings cache the name order until it changes. */
   readonly namesIndex: number;
-  /** Runs and targets that wait for a place. */
+  /** Number of runs and targets waiting for a slot. */
   readonly waits: number;
   readonly lateFinishes: number;
-  /** Answers that are kept, how many of them are refusals, and the ends of their list, by scope or call id. */
+  /** Stored responses: their count, how many are refusals, and the ends of their expiry list. */
   readonly requests: number;
   readonly refusals: number;
   readonly requestOldest: string | null;
   readonly requestNewest: string | null;
-  /** Rows of children without a parent. */
+  /** Number of `orphans/…` rows. */
   readonly orphans: number;
-  /** Ends of the list of successes with children that are still to start. Absent: there never were any. Known from level 9 on. */
+  /** Ends of the `trigger/…` list; absent until first used. Since feature level 9. */
   readonly triggers?: TriggerCounts;
-  /** Of the zone data by which the last leader has planned next times; known from level 7 on. */
+  /** Version of the time zone data that the last leader planned with. Since feature level 7. */
   readonly zoneVersion?: string;
-  /** Number of the last change of a calendar, and of that by which all jobs are planned. Known from level 9 on. */
+  /** Numbers of the last calendar change, and of the last one applied to all jobs. Since feature level 9. */
   readonly calendarsChanged?: number;
   readonly calendarsPlanned?: number;
-  /** By calendar, how many jobs name it: none such is deleted. Known from level 9 on. */
+  /** Number of jobs using each calendar. A calendar in use cannot be deleted. Since feature level 9. */
   readonly calendarJobs?: Readonly<Record<string, number>>;
-  /** Rows in `later/…`. Absent: there never were any. Known from level 9 on. */
+  /** Number of `later/…` rows; absent until first used. Since feature level 9. */
   readonly later?: number;
   /** The number of quarantined jobs; absent if there are none. */
   readonly quarantined?: number;
   /** Logged time of the last contained failure that concerned no job. */
   readonly applyFailedMs?: number;
-  /** Absent while the servers have room enough. */
+  /** Absent while the servers have enough disk space. */
   readonly shortage?: ClusterShortage;
-  /** Of more than one job; those that are over lately are still here. Absent: there never were any. */
+  /** Pauses by label or of all jobs, including recently ended ones; absent until first used. */
   readonly pauses?: readonly SharedPause[];
-  /** Absent: there never were any. */
+  /** Absent until first used. */
   readonly limits?: readonly SharedLimit[];
-  /** Units that runs take of limits which were deleted: a limit that is made anew begins with them. Known from level 7 on. */
+  /** Units in use of deleted limits; a recreated limit starts with them. Since feature level 7. */
   readonly goneLimits?: readonly Omit<SharedLimit, 'units'>[];
-  /** What the rules of the last leader's server want to be told; absent: nothing. Known from level 7 on. */
+  /** Subscriptions from the last leader's notification rules, if any. Since feature level 7. */
   readonly wishes?: readonly Wish[];
-  /** Absent: there never were any. */
+  /** Absent until first used. */
   readonly messages?: MessageCounts;
-  /** Absent: there never were any. Known from level 8 on. */
+  /** Absent until first used. Since feature level 8. */
   readonly records?: RecordCounts;
-  /** Index of the last entry that put or deleted a job with `nats_subjects`. Absent: there never was one. */
+  /** Index of the last entry that put or deleted a job with `nats_subjects`, if any. */
   readonly subjectsIndex?: number;
-  /** Absent: nothing has been noted yet. Known from level 8 on. */
+  /** Absent until first used. Since feature level 8. */
   readonly audit?: AuditCounts;
-  /** Ids that are taken from the index of an entry have this added. Absent: 0. Known from level 8 on. */
+  /** Added to an entry's index to derive ids (`id-index.ts`). Defaults to 0. Since feature level 8. */
   readonly indexOffset?: number;
-  /** Of the last command: the first one of a new leader changes `indexOffset`. Known from level 9 on. */
+  /** Term of the last command. A new leader's first command changes `indexOffset`. Since feature level 9. */
   readonly ledTerm?: number;
-  /** Rows of a backup are coming in, or open runs of it are being ended: until then nothing runs. Known from level 8 on. */
+  /** Set during a restore, when nothing runs. Since feature level 8. */
   readonly restoring?: Restoring;
-  /** Known from level 8 on. */
+  /** Since feature level 8. */
   readonly restored?: Restored;
 }
 
-/** `name/<escaped name>`: the only place where a name is a key. */
+/** `name/<escaped name>`: maps a job name to its uid. */
 export interface NameRow {
   readonly type: 'name';
   readonly uid: string;
 }
 
-/** `job/<uid>`: what the operator declared and how its present generation reads it. `by`: who changed it last. */
+/** `job/<uid>`: the job's definition and its current generation's schedule settings. `by` is the last editor. */
 export interface JobRow extends Signed, Reading {
   readonly type: 'job';
   readonly uid: string;
@@ -111,17 +111,17 @@ export interface JobRow extends Signed, Reading {
   readonly generation: number;
   readonly createdMs: number;
   readonly modifiedIndex: number;
-  /** Logged time at which the present generation began. */
+  /** Logged time at which the current generation started. */
   readonly openedMs: number;
-  /** Its processors act: it was put at level 7 or later. */
+  /** The job's processors are active, because it was saved at feature level 7 or later. */
   readonly isProcessed?: true;
-  /** Who made the job as it is, if later puts changed nothing. Known from level 8 on. */
+  /** The last put that changed the job, if later puts changed nothing. Since feature level 8. */
   readonly made?: Mark;
-  /** Its options can name secrets: it was put at level 8 or later. Absent: they do not. */
+  /** Secret references in the job's options are resolved, because it was saved at feature level 8 or later. */
   readonly readsSecrets?: true;
 }
 
-/** `generation/<uid>/<n>`: how a closed generation read its instants, kept as long as its fires. */
+/** `generation/<uid>/<n>`: the schedule of a closed generation, kept as long as its fires. */
 export interface GenerationRow extends Reading {
   readonly type: 'generation';
   readonly schedule: string;
@@ -138,7 +138,7 @@ export interface RunRow extends Signed {
   readonly scheduledAtMs: number | null;
   readonly createdMs: number;
   readonly finishedMs: number | null;
-  /** Must have started by then, logged time. */
+  /** Start deadline, in logged time. */
   readonly startByMs: number;
   readonly group: string;
   readonly targets: number;
@@ -150,51 +150,51 @@ export interface RunRow extends Signed {
   readonly attempts: number;
   /** Whether any attempt may have started. */
   readonly hasStarted: boolean;
-  /** Of a run by hand that is not as its job says. */
+  /** Overrides of the job's fields for this run. */
   readonly change?: RunChange;
-  /** The change can name secrets; known from level 8 on. */
+  /** Secret references in `change` are resolved. Since feature level 8. */
   readonly readsSecrets?: true;
-  /** Why it had no place, when it had to wait or was missed. */
+  /** Why no node was available, if the run had to wait or was missed. */
   readonly lack?: Lack;
-  /** Of a run that has begun beside an earlier one of a job that must not overlap; known from level 7 on. */
+  /** Nodes skipped because an earlier run was still using them (`left-out.ts`). Since feature level 7. */
   readonly leftOut?: LeftOut;
-  /** Somebody has stopped it: what still runs of it is being ended, and nothing follows. */
+  /** The run was cancelled: its attempts are being killed, and no retries or children follow. */
   readonly isStopped?: true;
-  /** Absent: another run of its job took its place, or a call below level 7. */
+  /** Absent if another run replaced it, or below feature level 7. */
   readonly stoppedBy?: Caller;
-  /** The last caller who updated or postponed the run by its key. Known from level 10 on. */
+  /** The last caller who updated or postponed the run by its key. Since feature level 10. */
   readonly updatedBy?: Caller;
-  /** Of a backfill that is counted in `fills` of its time; known from level 7 on. */
+  /** The run is a backfill counted in its fire's `fills`. Since feature level 7. */
   readonly isFilling?: true;
-  /** Of a run that its parent has triggered: the first instant of its fire. Known from level 7 on. */
+  /** For a run triggered by a parent: the key time of its fire. Since feature level 7. */
   readonly triggeredMs?: number;
-  /** The ends of other jobs that have started it, or that it has waited for. Known from level 9 on. */
+  /** The parent runs that triggered it or that it waited for. Since feature level 9. */
   readonly parents?: readonly Arrival[];
-  /** It needs ends of its parents from then on. Known from level 9 on. */
+  /** The run needs parent runs that end at or after this time. Since feature level 9. */
   readonly needsSinceMs?: number;
-  /** Of shared limits, until it has ended. */
+  /** Shared-limit units held until the run ends. */
   readonly holds?: Units;
-  /** Of a run on several nodes: ordinal and attempt of the newest target that has failed for good. Known from level 9 on. */
+  /** For a multi-node run: the final attempt of the target that failed last. Since feature level 9. */
   readonly judgedBy?: readonly [ordinal: number, attempt: number];
-  /** It takes longer than it may, or than usual, and that was told. Known from level 7 on. */
+  /** A `slow` notification has been sent. Since feature level 7. */
   readonly isSlow?: true;
-  /** A delayed run begins then, or has begun. Known from level 9 on. */
+  /** When a delayed run's delay ends or ended. Since feature level 9. */
   readonly beginsMs?: number;
-  /** Of a run that was delayed: the scope of the call that made it. Known from level 9 on. */
+  /** For a delayed run: the scope of the request that created it. Since feature level 9. */
   readonly request?: string;
-  /** Which no other open run of its job has; '': events that come until it begins share the run. Known from level 9 on. */
+  /** Deduplication key, unique among the job's active runs. Empty for gathered events. Since feature level 9. */
   readonly key?: string;
-  /** Among the waiting runs of its job. Known from level 9 on. */
+  /** Priority among the job's waiting runs. Since feature level 9. */
   readonly priority?: number;
-  /** The batch that it belongs to. Known from level 9 on. */
+  /** Batch id. Since feature level 9. */
   readonly batch?: string;
-  /** In which line it stands, by its concurrency key, and its neighbours there while it waits. Known from level 9 on. */
+  /** The concurrency key of its serial queue, and its neighbours there while it waits. Since feature level 9. */
   readonly line?: string;
   readonly ahead?: string;
   readonly behind?: string;
-  /** When it came into its line after a delay. Absent: when it was made. Known from level 9 on. */
+  /** When it joined its serial queue after a delay. Defaults to `createdMs`. Since feature level 9. */
   readonly linedUpMs?: number;
-  /** Neighbours in the list of open runs, or of delayed ones, as `<cause><key>`. */
+  /** Neighbours in the list of active or delayed runs, as `<cause><key>`. */
   readonly newer: string | null;
   readonly older: string | null;
 }
@@ -208,14 +208,14 @@ export interface ExecutionRow {
   readonly session: number;
   /** Index of the entry that assigned it. */
   readonly fence: number;
-  /** Attempts of this target before it that may have started. */
+  /** Number of this target's earlier attempts that may have started. */
   readonly tries: number;
-  /** Must have started by then, logged time; placed again after a refusal it keeps it. */
+  /** Start deadline, in logged time. It is kept when a refused attempt is reassigned. */
   readonly startByMs: number;
   readonly assignedMs: number;
-  /** When it was assigned, its job wanted another attempt if its node is lost. Its node goes by that, whatever the job says later. */
+  /** At assignment, the job retried lost attempts. The node follows this even if the job changes later. */
   readonly isTriedAgain?: true;
-  /** On the first attempt of one of several targets: how many there are by now. Absent: one, or a row below level 9. */
+  /** On a target's first attempt in a multi-node run: its attempt count. Absent if 1, or below feature level 9. */
   readonly attempts?: number;
   readonly state: ExecutionState;
   readonly reason: string;
@@ -229,7 +229,7 @@ export interface ExecutionRow {
   readonly storedBytes: number;
 }
 
-/** `open/<execution>`: assigned and not finished; what a new leader hands over. */
+/** `open/<execution>`: an assigned, unfinished execution, which a new leader takes over. */
 export interface OpenRow {
   readonly type: 'open';
   readonly node: string;
@@ -237,31 +237,31 @@ export interface OpenRow {
   readonly assignedMs: number;
 }
 
-/** `wait/<run>` (a pending run) or `wait/<run>/<ordinal>` (a target to be tried again). */
+/** `wait/<run>` (a pending run) or `wait/<run>/<ordinal>` (a target awaiting a retry). */
 export interface WaitRow {
   readonly type: 'wait';
   readonly run: string;
   readonly ordinal: number | null;
-  /** Since when it waits, logged time; of a retry, the end of its delay. 0: since an entry below level 3. */
+  /** Start of the wait in logged time; for a retry, the end of its backoff. 0 below feature level 3. */
   readonly fromMs: number;
   readonly untilMs: number;
-  /** The end of its time, if `untilMs` is when its node is looked at again (`look-until.ts`). Known from level 9 on. */
+  /** The deadline, if `untilMs` is only the time of a recheck (`look-until.ts`). Since feature level 9. */
   readonly endMs?: number;
-  /** A pause has held the run until its time was over. After the pause the run gets new time to find a place. Known from level 9 on. */
+  /** A pause outlasted the deadline, so the run gets a new one after the pause. Since feature level 9. */
   readonly wasHeld?: true;
-  /** Others of its line have their turn first, since no node has taken it. Known from level 9 on. */
+  /** Later runs of its serial queue go first, because no node could take it. Since feature level 9. */
   readonly isBehind?: true;
-  /** The node that must try again, or whose part of a run on all nodes it is; null: any that matches. */
+  /** The node that the target is pinned to, or null for any matching node. */
   readonly node: string | null;
-  /** The node that has failed it, where another one is to try. */
+  /** The node on which it failed, if the retry should use another. */
   readonly avoid?: string;
   readonly attempt: number;
   readonly tries: number;
-  /** Of a run as a whole. Known from level 9 on. */
+  /** Set only for a whole run. Since feature level 9. */
   readonly priority?: number;
 }
 
-/** `fire/<uid>/<first instant>`: a stretch of nominal times, or of triggers by a parent, with equal outcomes. */
+/** `fire/<uid>/<first time>`: a range of scheduled times or parent triggers with the same outcome. */
 export interface FireRow {
   readonly type: 'fire';
   readonly generation: number;
@@ -273,20 +273,20 @@ export interface FireRow {
   readonly firstIndex: number;
   readonly lastIndex: number;
   readonly latenessMs: number | null;
-  /** A backfill has made up for it since; known from level 7 on. */
+  /** A backfill for it has succeeded. Since feature level 7. */
   readonly isMadeUp?: true;
-  /** Open runs that are to make up for it: it stands alone until they have ended. Known from level 7 on. */
+  /** Number of active backfills for it. The row is not merged until they end. Since feature level 7. */
   readonly fills?: number;
-  /** Its instants are successes of the parent, which no schedule names; known from level 7 on. */
+  /** Its times are parent triggers instead of scheduled times. Since feature level 7. */
   readonly isTrigger?: true;
-  /** Grows from row to row, so that the newest and the oldest tell how many there are. Known from level 8 on. */
+  /** Sequence number, used to bound the row count. Since feature level 8. */
   readonly number?: number;
-  /** First instants of the neighbour rows. */
+  /** `firstMs` of the neighbouring rows. */
   readonly newer: number | null;
   readonly older: number | null;
 }
 
-/** `node/<nodeId>`: the registry, with the node's present session. */
+/** `node/<nodeId>`: a registered node and its current session. */
 export interface NodeRow {
   readonly type: 'node';
   readonly node: string;
@@ -296,27 +296,27 @@ export interface NodeRow {
   readonly tags: Readonly<Record<string, string>>;
   readonly slots: number;
   readonly version: string;
-  /** The highest feature level that its build knows; absent: 1. */
+  /** The highest feature level that its build supports. Defaults to 1. */
   readonly knownLevel?: number;
   readonly address: string;
   readonly session: number;
   readonly isOpen: boolean;
-  /** Logged time at which the session was opened; rows of earlier builds do not say it. */
+  /** Logged time at which the session was opened; absent in rows from older builds. */
   readonly openedMs?: number;
   /** Logged time at which the session was closed; null while it is open. */
   readonly closedMs: number | null;
-  /** The node closed it itself, so that nothing of it can be running; else it was given up. */
+  /** The node left gracefully, so nothing can still be running on it. False if it timed out. */
   readonly hasLeft: boolean;
-  /** An operator wants it to take no new work, whatever becomes of its sessions; absent: it takes work. */
+  /** An operator has drained the node. This persists across sessions. */
   readonly isDrained?: true;
   readonly drainedBy?: Caller;
-  /** Which it has, from level 7 on. Absent: its build does not say it, or has not yet. */
+  /** Absent if the node has not reported them. Since feature level 7. */
   readonly executors?: readonly string[];
-  /** Absent: its build does not say it. Known from level 9 on. */
+  /** Absent if the node's build does not report it. Since feature level 9. */
   readonly machine?: MachineStart;
-  /** As in `NodeFacts`. Known from level 9 on. */
+  /** See `NodeFacts`. Since feature level 9. */
   readonly outlivedMs?: number;
-  /** As in `NodeFacts`. Known from level 9 on. */
+  /** See `NodeFacts`. Since feature level 9. */
   readonly via?: string;
 }
 
@@ -331,7 +331,7 @@ export interface FinishedRow {
   readonly number?: number;
 }
 
-/** `ended/<ms>/<run>`: the ended runs of all jobs in the order of their end; of those that ended below level 4 there is none. */
+/** `ended/<ms>/<run>`: the ended runs of all jobs, by end time. Since feature level 4. */
 export interface EndedRow {
   readonly type: 'ended';
   readonly state: RunState;

@@ -1,6 +1,6 @@
 /**
- * Keys that callers give to runs: of the runs of a job that have the same key one is open at a time. A key can stay taken for longer than
- * its run, as long as the caller says.
+ * Deduplication keys: a job has at most one active run per key. A caller can keep a key reserved beyond the end of its
+ * run.
  */
 import { hashKey, partsOfRun } from '../../jobs/ids.ts';
 import { isFinished } from '../../jobs/run.ts';
@@ -11,20 +11,20 @@ import { keys } from './row-keys.ts';
 import type { RunRow } from './rows.ts';
 import type { RunView } from './views.ts';
 
-/** `key/<uid>/<hash of the key>`: the run that has it, as `<cause><key>`. */
+/** `key/<uid>/<hash of the key>`: the run that holds the key, as `<cause><key>`. */
 export interface RunKeyRow {
   readonly type: 'key';
   readonly run: string;
-  /** The key is taken until then at least, and `later/…` has that time. Absent: until the run has ended. */
+  /** The key is reserved at least until this time, which has a timer in `later/…`. Absent: until the run ends. */
   readonly untilMs?: number;
-  /** The run as it ended. It may be kept no longer. */
+  /** The run's final view, since retention may drop its row. */
   readonly ended?: RunView;
 }
 
-/** In `later/…` the key looks like the id of a run with this letter for its cause. */
+/** In `later/…`, a key's id looks like a run id with this letter as its cause. */
 const LETTER = 'k';
 
-/** Undefined: the key is free. While many runs wait, the leader ends its time late. */
+/** Returns the run that holds the key, if any. Checks the expiry itself, since timers fire late under backpressure. */
 export function runWithKey({ state, loggedMs }: Applying, uid: string, key: string): RunRow | RunView | undefined {
   const row = state.get<RunKeyRow>(keys.key(uid, hashKey(key)));
   if (row === undefined || (row.ended !== undefined && (row.untilMs ?? 0) <= loggedMs)) return undefined;
@@ -45,7 +45,7 @@ export function takeKey(
   if (untilMs.untilMs !== undefined) addLater(applying, idOfKey(uid, hash), untilMs.untilMs);
 }
 
-/** The run has ended, or is deleted while it is open. Another one may have its key by then. */
+/** Releases the key of an ended or deleted run, unless another run has taken it or it is still reserved. */
 export function freeKey(applying: Applying, run: RunRow): void {
   if (run.key === undefined) return;
   const { state } = applying;
@@ -62,7 +62,7 @@ export function isKey(id: string): boolean {
   return partsOfRun(id)[1].startsWith(LETTER);
 }
 
-/** The time is over for which a key was to be taken. If its run is still open, that has it until its end. */
+/** Ends a key's reservation. A run that is still active keeps the key until it ends. */
 export function endTime(applying: Applying, id: string): void {
   const { state, loggedMs, events } = applying;
   const [uid, letterAndHash] = partsOfRun(id);

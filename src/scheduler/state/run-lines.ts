@@ -1,8 +1,9 @@
 /**
- * Runs of a job that go one after another, in the order in which they came: those with the same concurrency key, or all runs of a job with
- * `concurrency: queue-all`, or `queue` if events start it. One has its turn. The others are delayed until then, so that they cost the leader nothing.
+ * Serial queues: runs of a job that execute one at a time in FIFO order. A queue holds the runs with the same
+ * concurrency key, or all runs of a job with `concurrency: queue-all` (or `queue`, if events trigger it). One run has
+ * the turn; the others are stored as delayed runs, so they cost the leader nothing.
  *
- *   line/<uid>/<hash>   turn    first ◄──► … ◄──► last ◄── a run comes
+ *   line/<uid>/<hash>   turn    first ◄──► … ◄──► last ◄── new run
  */
 import { hashKey, partsOfRun } from '../../jobs/ids.ts';
 import { type Job, standsInLine } from '../../jobs/job.ts';
@@ -12,27 +13,30 @@ import { keys } from './row-keys.ts';
 import type { RunRow } from './rows.ts';
 import type { State } from './state.ts';
 
-/** `line/<uid>/<hash of the key>`. Runs as `<cause><key>`. */
+/** `line/<uid>/<hash of the key>`. Runs are given as `<cause><key>`. */
 export interface LineRow {
   readonly type: 'line';
   readonly turn: string;
-  /** Absent: nobody waits. */
+  /** Absent if no run is waiting. */
   readonly first?: string;
   readonly last?: string;
-  /** The run by schedule or parent that waits: further ones are skipped. */
+  /** The waiting scheduled or child run. Further ones are skipped. */
   readonly due?: string;
 }
 
-/** Runs behind one that finds no place: so many are looked at in each line, and further ones until an entry has looked at enough. */
+/**
+ * When the head is stuck, at least this many runs behind it are examined, and more while the entry's total is below the
+ * maximum.
+ */
 const LOOKED_AT_MIN = 20;
 const LOOKED_AT_MAX = 1_000;
 
-/** The key of the line in which all runs of such a job stand. */
+/** Returns the key of the job-wide serial queue, if the job has one. */
 export function lineOfJob(job: Job): string | undefined {
   return standsInLine(job) ? '' : undefined;
 }
 
-/** Whether a run of the line must wait for others. */
+/** Whether a new run in this queue would have to wait. */
 export function isBusy(state: State, uid: string, line: string): boolean {
   return state.has(keyOf(uid, line));
 }
@@ -41,7 +45,7 @@ export function isAnyDueInLine(state: State, uid: string): boolean {
   return state.get<LineRow>(keyOf(uid, ''))?.due !== undefined;
 }
 
-/** False: the run waits behind others. */
+/** Adds a run to its queue. Returns false if it must wait behind others. */
 export function enterLine(state: State, { id, line }: RunRow): boolean {
   if (line === undefined) return true;
   const [uid, own] = partsOfRun(id);
@@ -56,7 +60,10 @@ export function enterLine(state: State, { id, line }: RunRow): boolean {
   return false;
 }
 
-/** The run has ended. Gives the one whose turn it is now; undefined: nobody waits, or it was not the turn of this one. */
+/**
+ * Removes an ended run from its queue. Returns the run that gets the turn, or undefined if none is waiting or this run
+ * did not have it.
+ */
 export function leaveLine(state: State, { id, line }: RunRow): RunRow | undefined {
   if (line === undefined) return undefined;
   const [uid, own] = partsOfRun(id);
@@ -69,7 +76,7 @@ export function leaveLine(state: State, { id, line }: RunRow): RunRow | undefine
   return next === undefined ? undefined : state.get<RunRow>(keys.run(uid, next));
 }
 
-/** Whether others wait for the end of this run. */
+/** Whether other runs are waiting for this run to end. */
 export function isAnyBehind(state: State, { id, line }: RunRow): boolean {
   const [uid, own] = partsOfRun(id);
   const row = line === undefined ? undefined : state.get<LineRow>(keyOf(uid, line));
@@ -77,15 +84,15 @@ export function isAnyBehind(state: State, { id, line }: RunRow): boolean {
 }
 
 /**
- * No node takes the run that has its turn: the first one behind it that wants other nodes goes before it. Gives that one; undefined:
- * there is none near. Of those that want the same nodes only the oldest has its turn, so that they keep their order.
+ * Passes the turn from a run that no node can take to the first later run that needs other nodes. Returns that run, or
+ * undefined if none is near. Runs that need the same nodes keep their order.
  */
 export function passTurn({ state, work }: Applying, run: RunRow, nodesOf: (run: RunRow) => string): RunRow | undefined {
   const [uid, own] = partsOfRun(run.id);
   const { line = '' } = run;
   const row = state.get<LineRow>(keyOf(uid, line)) as LineRow;
   const seen = new Set([nodesOf(run)]);
-  /** Those that were passed before stand first. While nobody else can go, they have their turns one after another. */
+  /** Previously overtaken runs are at the front. If no other run can go, they take turns. */
   const passed: string[] = [];
   let next: string | undefined;
   let at = row.first;
@@ -105,7 +112,7 @@ export function passTurn({ state, work }: Applying, run: RunRow, nodesOf: (run: 
   return state.get<RunRow>(keys.run(uid, turn));
 }
 
-/** The job is deleted, and all of its runs with it. */
+/** Deletes the queue of a deleted job's run. */
 export function dropLine(state: State, { id, line }: RunRow): void {
   if (line !== undefined) state.delete(keyOf(partsOfRun(id)[0], line));
 }
@@ -113,7 +120,7 @@ export function dropLine(state: State, { id, line }: RunRow): void {
 interface Place {
   readonly line: string;
   readonly own: string;
-  /** Undefined: it is the first. */
+  /** Undefined for the front of the queue. */
   readonly ahead: string | undefined;
 }
 
@@ -149,7 +156,7 @@ function patch(
   state.put(keys.run(uid, run), withoutGaps({ ...row, ...change }) as RunRow);
 }
 
-/** Optional means absent. */
+/** Drops properties whose value is undefined. */
 function withoutGaps(fields: object): object {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
 }

@@ -1,14 +1,14 @@
-/** Settings of the whole cluster: replicated, written at genesis from the flags, changed by `carillon cluster set`. */
+/** Replicated cluster settings: written from the flags at genesis, and changed by `carillon cluster set`. */
 export interface ClusterSettings {
-  /** Zone of jobs that name none. Default `UTC`. */
+  /** Time zone of jobs that specify none. Default `UTC`. */
   readonly defaultZone: string;
-  /** How many matching nodes a job without `targets` and without counts runs on. Default `all`, as Dkron. */
+  /** Number of matching nodes for a job without `targets` or tag counts. Default `all`, as in Dkron. */
   readonly defaultTargets: 'all' | number;
-  /** How long fires are kept, ms. Default 400 days. */
+  /** Fire retention in ms. Default 400 days. */
   readonly keepFiresMs: number;
-  /** Pending runs at most, in the whole cluster. Default 100,000. */
+  /** Cluster-wide limit on pending runs. Default 100,000. */
   readonly pendingRunsMax: number;
-  /** How long it is kept who did what, ms. Absent: 90 days. Known from level 8 on. */
+  /** Audit log retention in ms. Default 90 days. Since feature level 8. */
   readonly keepAuditMs?: number;
 }
 

@@ -1,17 +1,17 @@
 /**
- * That the servers of a cluster have little room on their disks, as the leader has noted it in the state. So every server
- * knows it, and decides alike; see `spare-room.ts` for what follows.
+ * Low disk space on the servers, as recorded by the leader so that all servers decide alike. `spare-room.ts` has the
+ * consequences.
  */
 import { roomText } from '../../store/shortage.ts';
 
 export interface ClusterShortage {
-  /** No majority has more than half of what it should have. */
+  /** No majority of the servers has more than half of the required free space. */
   readonly isScarce: boolean;
-  /** Those that lack room, and what they had left then. */
+  /** The servers that are low on space, with their free bytes at the time. */
   readonly servers: readonly { readonly name: string; readonly freeBytes: number }[];
 }
 
-/** How much is left changes all the time, and is worth no entry. */
+/** Ignores the free bytes, which change constantly and do not justify an entry. */
 export function isSameShortage(left: ClusterShortage | null, right: ClusterShortage | null): boolean {
   if (left === null || right === null) return left === right;
   return left.isScarce === right.isScarce && namesOf(left) === namesOf(right);

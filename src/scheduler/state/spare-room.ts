@@ -1,9 +1,9 @@
 /**
- * How a cluster spares disks that are nearly full. Its shortage stands in the state, so a server refuses a call before any
- * copy of it has left: that costs no entry, and nothing can come of it later.
+ * Protects nearly full disks. The shortage is part of the state, so a server refuses a request before forwarding it:
+ * that costs no entry, and no copy of the request can succeed later.
  *
- *   low      calls that add, enable or run jobs are refused; those that change, disable or delete them are taken
- *   scarce   what falls due is missed as well (`shed`), and what waits for a place gets none
+ *   low      requests that add, enable or run jobs are refused; updates, disabling and deletions are accepted
+ *   scarce   in addition, due runs are missed (`shed`) and waiting runs are not assigned
  */
 import { unreachable } from '../../base/errors.ts';
 import { jobRow } from './applying.ts';
@@ -14,7 +14,7 @@ import type { NameRow } from './rows.ts';
 import { type ClusterShortage, shortageText } from './shortage.ts';
 import type { State } from './state.ts';
 
-/** As the leader has found it. */
+/** Stores the shortage that the leader reports. */
 export function noteShortage(state: State, found: ClusterShortage | null): void {
   const { shortage: _past, ...meta } = state.meta;
   state.meta = found === null ? meta : { ...meta, shortage: found };
@@ -24,11 +24,11 @@ export function isScarce({ meta }: Pick<State, 'meta'>): boolean {
   return meta.shortage?.isScarce === true;
 }
 
-/** Why this call is not taken; null: it is. */
+/** Returns why the request is refused, or null if it is accepted. */
 export function refusalFor(state: State, { request, intent }: WriteCall): string | null {
   const { shortage } = state.meta;
   if (shortage === undefined || !addsRows(state, intent)) return null;
-  // A repeat learns what came of the first call.
+  // A repeated request gets its stored response.
   if (repeatedAnswer(state, request) !== undefined) return null;
   return (
     'nothing was done: no job is added, enabled or run while the servers have so little room on their disks ' +
@@ -36,12 +36,12 @@ export function refusalFor(state: State, { request, intent }: WriteCall): string
   );
 }
 
-/** A job that is there may be changed: to run less often, to keep fewer runs. It may not be enabled. */
+/** An existing job may be updated, for example to run less often or keep fewer runs, but not enabled. */
 function addsRows(state: State, intent: Intent): boolean {
   switch (intent.type) {
     case 'put-job':
       return addsJob(state, intent);
-    // Put one by one, those that add nothing are taken.
+    // Jobs that add nothing can still be put individually.
     case 'put-jobs':
       return intent.jobs.some((wanted) => addsJob(state, wanted));
     case 'toggle-job':
@@ -75,7 +75,7 @@ function addsJob(state: State, { job, runOnCreate }: WantedJob): boolean {
   return job.disabled !== true && (wasDisabled || runOnCreate);
 }
 
-/** Undefined: there is no such job. */
+/** Returns undefined if the job does not exist. */
 function isDisabled(state: State, name: string): boolean | undefined {
   const uid = state.get<NameRow>(keys.name(name))?.uid;
   return uid === undefined ? undefined : jobRow(state, uid)?.job.disabled;

@@ -1,6 +1,6 @@
 /**
- * By when a run must have found its place. Accepted runs begin late rather than never: without `start_within` a scheduled run waits until
- * the next nominal time of its job, and any other run until it has begun or is stopped.
+ * Start deadlines. Accepted runs start late rather than never: without `start_within`, a scheduled run waits until its
+ * job's next scheduled time, and any other run waits until it starts or is cancelled.
  */
 import { CATCH_UP_WINDOW_MS } from '../../jobs/catch-up.ts';
 import { isOneAtATime, type Job } from '../../jobs/job.ts';
@@ -12,16 +12,20 @@ import type { JobRow, RunRow } from './rows.ts';
 
 /** 9999-12-31, which every build can read and write. */
 export const NEVER_MS = 253_402_214_400_000;
-/** From then on a wait is long (`long-waits.ts`), and people hear of it. Below level 9 the run was missed. */
+/**
+ * A wait becomes long after this time (`long-waits.ts`) and is notified. Below feature level 9 the run was missed
+ * instead.
+ */
 export const LONG_WAIT_MS = 600_000;
-/** Of times that `catch_up: all` runs, below level 9. */
+/** Deadline for `catch_up: all` runs below feature level 9. */
 const CAUGHT_UP_START_WITHIN_MS = 86_400_000;
-/** Of the time until the next instant: what a run has at least whose fire was committed late. */
+/** A run whose fire was committed late gets at least this share of the schedule's interval. */
 const LATE_SHARE = 0.9;
 
 /**
- * Counted from the commit. So that a run which has waited in vain does not keep the next instant from firing, its time ends there
- * exactly; a late one has nearly as long, ten minutes at most. `scheduledAtMs`: null for a run that no schedule has made.
+ * Returns a run's start deadline, counted from the commit. A scheduled run expires exactly at the next scheduled time,
+ * so that it cannot block that fire; a late one gets nearly a full interval, up to ten minutes. `scheduledAtMs` is null
+ * for unscheduled runs.
  */
 export function startByOf(
   { state, loggedMs }: Applying,
@@ -33,7 +37,7 @@ export function startByOf(
   const isUnbounded = isAtLevel(state, 9);
   if (scheduledAtMs === null) return isUnbounded ? NEVER_MS : loggedMs + LONG_WAIT_MS;
   const isCaughtUp = job.catchUp === 'all' && loggedMs - scheduledAtMs > CATCH_UP_WINDOW_MS;
-  // A run that waits keeps later ones from running if they may not overlap.
+  // If the job forbids overlap, a waiting run would block later ones.
   if (isCaughtUp && !isOneAtATime(job) && isAtLevel(state, 8))
     return isUnbounded ? NEVER_MS : loggedMs + CAUGHT_UP_START_WITHIN_MS;
   if (nextMs === null) return isUnbounded ? NEVER_MS : loggedMs + LONG_WAIT_MS;
@@ -43,7 +47,7 @@ export function startByOf(
   return Math.max(nextMs, loggedMs + leastMs);
 }
 
-/** Until when an attempt that follows another one waits for its place, once its delay is over; so does a run after a pause. */
+/** Returns the start deadline of a retry whose backoff ends at `fromMs`, or of a run after a pause. */
 export function retryUntilMs(
   { state }: Applying,
   { uid, job }: JobRow,

@@ -1,16 +1,16 @@
 /**
- * The replicated state machine's memory: rows on disk, and over them an overlay of rows that are not there yet.
+ * The state machine's storage: rows on disk, with an in-memory overlay of rows not yet written.
  *
- *   apply ──get/put/delete──► cells (decoded rows: dirty, on their way to disk, or clean and cached)
- *                                │ one batch at a time, synced, with meta and row hash
+ *   apply ──get/put/delete──► cells (decoded rows: dirty, being written, or clean and cached)
+ *                                │ one synced batch at a time, with the meta row and row hash
  *                                ▼
- *                             Storage ──► get for what no cell holds
+ *                             Storage ──► reads of uncached rows
  *
- * Answers never wait for the disk here: the log has them. Rows are immutable; a change puts a new one. What this
- * folder leaves to others: agreement (raft/), who talks to nodes (dispatcher/), doing the work (executors/).
+ * Responses never wait for a flush, because the Raft log is already durable. Rows are immutable: a change puts a new
+ * row.
  *
- * Files: `rows`, `command`, `event` (the protocol with itself), `apply*` (the rules), `fires` (the ledger), `requests`,
- * `reader` (views for clients), `complete` (intents to commands), `*-actor` (who runs all this).
+ * `model/` has the row, command and event types, and `apply.ts` dispatches each command to the rules in the other
+ * folders. Consensus is in raft/, communication with nodes in dispatcher/, and execution in executors/.
  */
 import { CodedError, messageOf } from '../../base/errors.ts';
 import { crc32Of, mix32 } from '../../base/hash.ts';
@@ -43,11 +43,11 @@ export const EMPTY_META: MetaRow = {
   orphans: 0,
 };
 
-/** All that had changed when it began, some of it encoded. */
+/** A flush in progress: the cells that were dirty when it started. */
 interface Flush {
   readonly storage: Storage;
   readonly cells: readonly Cell[];
-  /** The first that is not encoded. */
+  /** Index of the first cell not yet encoded. */
   next: number;
   readonly batch: Write[];
   readonly meta: MetaRow;
@@ -59,25 +59,25 @@ interface Undo extends Pick<Cell, 'row' | 'bytes'> {
   readonly cell: Cell;
 }
 
-/** The row hash beside the meta row, not part of what is hashed. */
+/** Key of the stored row hash, which is itself not hashed. */
 export const HASH_KEY = 'hash';
 
 export class State {
   #storage: Storage;
   readonly #cells = new Map<string, Cell>();
   readonly #kept = new KeptCells(this.#cells);
-  /** Each once, in the order of their first change. */
+  /** Changed cells, in the order of their first change. */
   #dirty: Cell[] = [];
-  /** The same of flushes that are under way, and of those that have ended while a scan was reading. */
+  /** Cells of flushes in progress, and of flushes that finished during a scan. */
   #flushed: (readonly Cell[])[] = [];
   #flushing = 0;
-  /** Of the first flush that has failed. */
+  /** The first flush error. */
   #failure: Error | null = null;
-  /** Waits for the end of all flushes. */
+  /** Runs once all flushes have finished. */
   #last: (() => void) | null = null;
-  /** Not all encoded yet. */
+  /** The flush that is still being encoded. */
   #encoding: Flush | null = null;
-  /** Sum over all rows of a hash per row, modulo 2^32: equal rows, equal sum, in whatever order they came. */
+  /** Sum of all rows' hashes modulo 2^32, and so independent of write order. */
   #rowHash: number;
   #scans = 0;
   /** Changes made by the open transactions, oldest first; null outside a transaction. */
@@ -86,7 +86,7 @@ export class State {
   /** The highest feature level at which this server can apply entries. */
   readonly knownLevel: number;
 
-  /** Throws `newer-directory` where the cluster is above `knownLevel`. */
+  /** Throws `newer-directory` if the cluster's feature level is above `knownLevel`. */
   constructor(storage: Storage, knownLevel = KNOWN_LEVEL) {
     this.#storage = storage;
     this.knownLevel = knownLevel;
@@ -95,14 +95,14 @@ export class State {
     this.#rowHash = readRowHash(storage);
   }
 
-  /** What is durable, for snapshots. */
+  /** The durable rows, for snapshots. */
   get storage(): Storage {
     return this.#storage;
   }
 
-  /** A state from the leader takes the place of this one; what was not flushed is part of it or void. */
+  /** Switches to an installed snapshot and discards unflushed changes. */
   replaceStorage(storage: Storage): void {
-    // Somebody waits for its end.
+    // Complete the pending flush, whose caller is waiting.
     this.encode();
     this.#storage = storage;
     this.#cells.clear();
@@ -144,7 +144,7 @@ export class State {
     this.#change(this.#cell(key), null);
   }
 
-  /** `delete` of a row that the caller knows to the letter: the disk is not asked for it. */
+  /** Like `delete`, but skips the disk read because the caller supplies the exact row. */
   remove(key: string, row: StateRow): void {
     this.#change(this.#cells.get(key) ?? this.#add(key, encodeRow(row)), null);
   }
@@ -169,35 +169,32 @@ export class State {
     }
   }
 
-  /** Rows that have changed since the last flush began. */
+  /** Number of rows changed since the last flush started. */
   get unflushed(): number {
     return this.#dirty.length;
   }
 
-  /** Of those rows; for what is to be said of the next flush. */
+  /** Returns the keys that the next flush will write. */
   unflushedKeys(): string[] {
     return this.#dirty.map((cell) => cell.key);
   }
 
-  /** Sum of all rows' hashes; servers that applied the same index have the same one. Settles what changed. */
+  /** Returns the row hash, which is equal on all servers at the same index. Encodes changed rows first. */
   rowHash(): number {
     this.encode();
     for (const cell of this.#dirty) this.#settle(cell);
     return this.#rowHash;
   }
 
-  /**
-   * Writes everything that changed, with the meta row and the row hash, as one batch. One at a time: call it again
-   * only after `done`.
-   */
+  /** Writes all changes, the meta row and the row hash as one batch. Do not call it again before `done`. */
   flush(done: (error: Error | null) => void): void {
     this.beginFlush(done);
     this.encode();
   }
 
   /**
-   * `flush` at a stop, when another one may be under way. Its meta row counts the rows of that one too, so it begins after it, and not at
-   * all where one has failed.
+   * The final flush at shutdown. Its meta row also covers any flush in progress, so it waits for that flush and fails
+   * if an earlier one failed.
    */
   flushLast(done: (error: Error | null) => void): void {
     this.encode();
@@ -206,7 +203,7 @@ export class State {
     else done(this.#failure);
   }
 
-  /** `flush` of all that has changed until now, which begins to write once `encode` has gone through it. */
+  /** Starts an incremental flush of all changes so far. It is written once `encode` has processed every row. */
   beginFlush(done: (error: Error | null) => void): void {
     this.encode();
     const cells = this.#dirty;
@@ -217,7 +214,7 @@ export class State {
     this.#encoding = { storage: this.#storage, cells, next: 0, batch: [], meta: this.meta, done };
   }
 
-  /** Encodes so many rows of the flush that was begun. True: some are left. */
+  /** Encodes up to `rows` rows of the current flush. Returns true if more remain. */
   encode(rows = Number.POSITIVE_INFINITY): boolean {
     const flush = this.#encoding;
     if (flush === null) return false;
@@ -262,8 +259,8 @@ export class State {
   }
 
   /**
-   * Rows of a range as of the call of `done`, disk and overlay merged; `nextFrom` is where the next page starts. For
-   * small ranges and leader changes.
+   * Reads a page of a range, merging disk and overlay as of the call of `done`. `nextFrom` is the start of the next
+   * page. Meant for small ranges and leader changes.
    */
   scan(
     range: ScanRange,
@@ -280,7 +277,7 @@ export class State {
 
   #merge(range: ScanRange, rows: readonly Row[]): { key: string; row: StateRow }[] {
     const merged = new Map<string, StateRow>();
-    // Past the last row of a full page the disk has rows that were not read: the overlay must not jump ahead of them.
+    // After a full page the disk has unread rows, so overlay rows must not be merged beyond its last key.
     const last = rows.at(-1);
     const to = rows.length >= range.limit && last !== undefined ? `${last.key}\0` : range.to;
     for (const { key, value } of rows) {
@@ -288,7 +285,7 @@ export class State {
       const row = cell === undefined ? decodeRow(value) : rowOf(cell);
       if (row !== null) merged.set(key, row);
     }
-    // All other rows are on disk as they are here.
+    // All other cells match the disk.
     for (const cell of [...this.#flushed, this.#dirty].flat()) {
       const row = cell.key >= range.from && cell.key < to ? rowOf(cell) : null;
       if (row !== null) merged.set(cell.key, row);
@@ -315,7 +312,7 @@ export class State {
     }
   }
 
-  /** As the disk has it. */
+  /** Caches a row as stored on disk. */
   #add(key: string, bytes: Uint8Array | null): Cell {
     const cell: Cell = {
       key,
@@ -334,7 +331,7 @@ export class State {
   }
 
   #change(cell: Cell, row: StateRow | null): void {
-    // The flush writes what was there when it began.
+    // A flush must write the content from when it started.
     if (cell.isAwaited) this.#carry(cell, this.#encoding as Flush);
     this.#undo?.push({ cell, row: cell.row, bytes: cell.bytes });
     cell.row = row;
@@ -344,7 +341,7 @@ export class State {
     this.#dirty.push(cell);
   }
 
-  /** Counts a dirty row in the row hash as it is now, once for each change, and gives its bytes. */
+  /** Encodes a dirty row, updates the row hash once per change, and returns the bytes. */
   #settle(cell: Cell): Uint8Array | null {
     if (cell.bytes !== undefined) return cell.bytes;
     const row = rowOf(cell);
@@ -356,7 +353,7 @@ export class State {
     return bytes;
   }
 
-  /** Never during a scan: what it read from disk may be older than what a cell has written since. */
+  /** Evicts clean cells, but never during a scan, which may have read older versions of them from disk. */
   #tidy(): void {
     if (this.#scans > 0 || this.#flushing > 0) return;
     for (const cells of this.#flushed) for (const cell of cells) this.#kept.keep(cell);

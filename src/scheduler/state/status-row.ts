@@ -1,15 +1,15 @@
-/** The one row of a job that changes with every fire and every end of a run. */
+/** A job's mutable state, kept apart from its definition. */
 import type { Signed } from '../../jobs/caller.ts';
 import type { JobStatus } from '../../jobs/job.ts';
 import type { Pause } from '../../jobs/pause.ts';
 import type { Arrival } from './arrivals.ts';
 import type { Told } from './message-rows.ts';
 
-/** `status/<uid>`: what changes with every fire and finish. */
+/** `status/<uid>`: changes with every fire and every ended run. */
 export interface StatusRow {
   readonly type: 'status';
   readonly generation: number;
-  /** Every instant up to here is accounted for. */
+  /** Every scheduled time up to here is accounted for. */
   readonly cursorMs: number;
   readonly nextMs: number | null;
   readonly successCount: number;
@@ -17,45 +17,48 @@ export interface StatusRow {
   readonly lastSuccessMs: number | null;
   readonly lastErrorMs: number | null;
   readonly status: JobStatus;
-  /** Of the newest run: logged ms and the ordinal that makes its group unique. */
+  /** The newest run's logged time, and the ordinal that makes its group unique. */
   readonly groupMs: number;
   readonly groupOrdinal: number;
-  /** Pending and running runs, and the newest of their list. */
+  /** Number of active (pending or running) runs, and the newest in their list. */
   readonly openRuns: number;
   readonly openHead: string | null;
-  /** Runs that begin later, and the newest of their list; known from level 9 on. */
+  /** Number of delayed runs, and the newest in their list. Since feature level 9. */
   readonly delayedRuns: number;
   readonly delayedHead: string | null;
-  /** How many of the open ones are backfills. */
+  /** Number of active runs that are backfills. */
   readonly backfills: number;
-  /** The one that waits for the others to end, and has no wait of its own until then. */
+  /** The run that waits for the others to end. It has no wait row until then. */
   readonly queued: string | null;
-  /** Failed runs in a row, of a job that is paused after some. */
+  /** Consecutive failed runs, counted only for `pause_after`. */
   readonly failures: number;
-  /** Finished runs have numbers; those from first (kept) to next (exclusive) are here. */
+  /** Retained finished runs are numbered from `finishedFirst` to `finishedNext` (exclusive). */
   readonly finishedFirst: number;
   readonly finishedNext: number;
-  /** The same for failed runs that are older than those; known from level 7 on. */
+  /** Likewise for older failed runs. Since feature level 7. */
   readonly failedFirst: number;
   readonly failedNext: number;
-  /** All runs that failed after it are here. 0: all that ever did; null: no run has been dropped since level 7. */
+  /**
+   * All runs that failed after this time are retained. 0: all failures; null: no run has been dropped since feature
+   * level 7.
+   */
   readonly failuresSinceMs: number | null;
-  /** Newest and oldest row of the fire list, by first instant. */
+  /** `firstMs` of the newest and oldest fire rows. */
   readonly fireHead: number | null;
   readonly fireTail: number | null;
-  /** uids of jobs whose parent this is. */
+  /** Uids of the child jobs. */
   readonly children: readonly string[];
-  /** Of this job alone; one that is over stays until the next nominal time after it. */
+  /** The job's own pause. An ended pause stays until the next scheduled time after it. */
   readonly paused: Pause | null;
-  /** Of messages about it; known from level 7 on. */
+  /** Notification state. Since feature level 7. */
   readonly told: Told | null;
-  /** The time of its row in `check/…`; known from level 7 on. */
+  /** The time of the job's row in `check/…`. Since feature level 7. */
   readonly checkMs: number | null;
-  /** Who mends what is wrong with it; known from level 9 on. */
+  /** The acknowledgement of the job's current problem. Since feature level 9. */
   readonly taken: Taken | null;
-  /** Ends of its parents that have started no run yet, one of each at most; known from level 9 on. */
+  /** Parent runs that have not yet triggered a run, at most one per parent. Since feature level 9. */
   readonly arrived: readonly Arrival[];
-  /** By its schedule, of a job with `max_runs`; known from level 9 on. */
+  /** Number of scheduled runs, counted only for `max_runs`. Since feature level 9. */
   readonly startedRuns: number;
   /** Set when `apply` has failed for this job (`quarantine.ts`). */
   readonly quarantine: Quarantine | null;
@@ -69,13 +72,13 @@ export interface Quarantine {
   readonly commands: readonly string[];
 }
 
-/** Over with the next success of the job, or at `untilMs`. */
+/** An operator's acknowledgement. It ends with the job's next success, or at `untilMs`. */
 export interface Taken extends Signed {
   readonly sinceMs: number;
   readonly untilMs: number;
 }
 
-/** Of a job that has just been made. What still is so is not written: a change needs a new version of rows. */
+/** A new job's status. Fields with these values are not stored, so changing a default requires a new row version. */
 export const NEW_STATUS: StatusRow = {
   type: 'status',
   generation: 1,

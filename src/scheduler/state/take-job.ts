@@ -1,4 +1,4 @@
-/** Somebody mends what is wrong with a job, and says so, so that nobody else begins to. */
+/** Acknowledges a job's problem, so that other operators see that someone is working on it. */
 import { noSuch } from '../../base/errors.ts';
 import { isSameJson } from '../../base/same-json.ts';
 import { type Applied, type Applying, jobRow, patchStatus, refused, statusRow } from './applying.ts';
@@ -6,7 +6,7 @@ import { jobView } from './reader.ts';
 import { keys } from './row-keys.ts';
 import type { NameRow } from './rows.ts';
 
-/** `untilMs` null: nobody does any more. */
+/** A null `untilMs` clears the acknowledgement. */
 export function takeJob(
   { state, loggedMs, signature }: Applying,
   { name, untilMs }: { readonly name: string; readonly untilMs: number | null },

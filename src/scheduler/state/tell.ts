@@ -1,4 +1,4 @@
-/** News of runs and nominal times, as they begin, end or are missed. */
+/** Emits notifications when runs start, end or are missed. */
 import type { FireReason } from '../../jobs/fire.ts';
 import { type Applying, runRow } from './applying.ts';
 import { addCheck, takeChecks } from './checks.ts';
@@ -18,7 +18,7 @@ export function tellStart(applying: Applying, row: JobRow, run: string): void {
   tell(applying, row, { happening: 'started', nominalMs: begun.scheduledAtMs, run: toldRun(state, begun) });
 }
 
-/** A stretch of nominal times, or a trigger, that no run was made for. */
+/** Notifies about missed scheduled times, or a missed trigger, for which no run was created. */
 export function tellMiss(
   applying: Applying,
   row: JobRow,
@@ -30,7 +30,7 @@ export function tellMiss(
   tell(applying, row, { happening: 'missed', nominalMs: lastMs, reason, count });
 }
 
-/** Runs that say nothing of their job are not told of either: those that were stopped, or did another work. */
+/** Runs that do not affect the job's status (cancelled, or with an overridden command) cause no notification. */
 export function tellEnd(applying: Applying, row: JobRow, run: RunRow): void {
   const { state } = applying;
   const { uid, job } = row;
@@ -45,7 +45,7 @@ export function tellEnd(applying: Applying, row: JobRow, run: RunRow): void {
   if (run.state === 'missed') {
     const nominalMs = ledgerTimeOf(run);
     if (nominalMs === null) return;
-    // Its nodes have refused it, so it had not begun when they got it.
+    // Assignment cleared the start deadline, but the nodes refused the run, so restore the check.
     if (run.attempts > 0 && job.mustStartWithinMs !== null && isWanted(state, job, 'not-started'))
       addCheck(state, uid, { what: 'not-started', nominalMs, atMs: nominalMs + job.mustStartWithinMs });
     patchTold(state, uid, { isTroubled: true });
@@ -60,19 +60,19 @@ export function tellEnd(applying: Applying, row: JobRow, run: RunRow): void {
     return tell(applying, row, { happening: 'failed', ...about, failures }, isEarly);
   }
   if (before > 0 || isTroubled) patchTold(state, uid, { failures: 0, isTroubled: false });
-  // People are told of the end of trouble only if they were told of its beginning.
+  // People are notified of a recovery only if they were notified of the problem.
   if (before > 0 || isTroubled)
     tell(applying, row, { happening: 'recovered', ...about, failures: before }, !isTroubled);
   else if (run.isSlow === true) tell(applying, row, { happening: 'recovered', endOf: 'slow', ...about });
   tell(applying, row, { happening: 'succeeded', ...about });
 }
 
-/** A run keeps the promises of all nominal times before it, if they have not ended yet. */
+/** A run meets the unexpired deadlines of all scheduled times up to its creation. */
 function keepPromises(state: State, uid: string, what: Check['what'], createdMs: number, keptMs: () => number): void {
   takeChecks(state, uid, (check) => check.what === what && check.nominalMs <= createdMs && keptMs() <= check.atMs);
 }
 
-/** Why the run had no place, if it had none. */
+/** Returns why the run found no node, if that was recorded. */
 export function lackOf({ job }: JobRow, { lack, change }: RunRow): Pick<News, 'lack' | 'tags'> {
   return lack === undefined ? {} : { lack, tags: change?.tags ?? job.tags };
 }

@@ -1,4 +1,7 @@
-/** What a message says of a run. Of a large one it looks at the last attempts of the first nodes, and at the one that decided. */
+/**
+ * Summarises a run for a notification. For a large run it reads only the deciding attempt and the first nodes' last
+ * attempts.
+ */
 import { partsOfRun } from '../../jobs/ids.ts';
 import { isAtLevel } from './feature-level.ts';
 import { isLarge, lastExecutions } from './large-run.ts';
@@ -12,7 +15,7 @@ import type { ExecutionView } from './views.ts';
 const NODES_MAX = 20;
 
 interface Attempts {
-  /** The last one of each target. */
+  /** The last attempt of each target. */
   readonly last: readonly ExecutionView[];
   readonly all: readonly ExecutionView[];
 }
@@ -39,7 +42,7 @@ export function toldRun(state: State, run: RunRow): ToldRun {
   };
 }
 
-/** By the clocks of its nodes: the news may have waited for a leader. */
+/** Returns the run's end by its nodes' clocks, since the result may have been committed much later. */
 export function endOfRun(state: State, run: RunRow): number {
   return Math.max(...attemptsOf(state, run).all.map(({ finishedMs }) => finishedMs ?? 0));
 }
@@ -55,14 +58,17 @@ function attemptsOf(state: State, run: RunRow): Attempts {
   return { last: all.filter(({ attempt }, place) => all[place + 1]?.attempt !== attempt + 1), all };
 }
 
-/** How many attempts the target has had, but for those that a node refused. Those of one target stand together; of a large run not. */
+/**
+ * Counts a target's attempts, excluding refused ones. They are contiguous in `all`; a large run falls back to the
+ * attempt number.
+ */
 function countOf(all: readonly ExecutionView[], last: ExecutionView): number {
   const place = all.indexOf(last) + 1;
   if (place < last.attempt) return last.attempt;
   return all.slice(place - last.attempt, place).filter(({ state }) => state !== 'refused').length;
 }
 
-/** One that failed, where any has, and of those the newest. */
+/** Returns the newest unsuccessful attempt, or the newest attempt if all succeeded. */
 function deciding({ state }: RunRow, last: readonly ExecutionView[]): ExecutionView | undefined {
   const bad = last.filter((execution) => execution.state !== 'succeeded');
   const candidates = state === 'succeeded' || bad.length === 0 ? last : bad;

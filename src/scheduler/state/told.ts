@@ -1,6 +1,6 @@
 /**
- * Whom to tell of a job. Programs, such as a watchdog that counts successes, receive all that they want. People receive ten messages an
- * hour of each happening of a job, and then one that says how many others there were.
+ * Matches notifications to subscribers and throttles them. Programs, such as a heartbeat monitor, receive everything
+ * that they subscribe to. People receive ten per hour for each job and event type, and then a summary of the rest.
  */
 import type { Happening } from '../../jobs/happening.ts';
 import type { Job } from '../../jobs/job.ts';
@@ -16,13 +16,13 @@ const PER_HOUR_MAX = 10;
 const HOUR_MS = 3_600_000;
 const NOTHING: Told = { untilMs: 0, counts: {}, failures: 0, isTroubled: false };
 
-/** As the leader has heard it from the messenger of its server. */
+/** Stores the subscriptions that the leader's messenger reports. */
 export function noteWishes(state: State, wishes: readonly Wish[]): void {
   const { wishes: _past, ...meta } = state.meta;
   state.meta = wishes.length === 0 ? meta : { ...meta, wishes };
 }
 
-/** False for most jobs, and then nothing more is looked at. */
+/** A cheap check that rules out most jobs. */
 export function mayBeTold({ meta }: State, { notify }: Job): boolean {
   return notify !== null || meta.wishes !== undefined;
 }
@@ -44,7 +44,7 @@ export function patchTold(state: State, uid: string, change: Partial<Told>): voi
   patchStatus(state, uid, { told: { ...toldOf(state, uid), ...change } });
 }
 
-/** `isEarly`: people need not know of it yet. */
+/** Queues a notification for its subscribers. With `isEarly`, only programs are notified. */
 export function tell(
   applying: Applying,
   row: JobRow,
@@ -77,7 +77,10 @@ export function toldJob({ job, zone }: Pick<JobRow, 'job' | 'zone'>): News['job'
   return { name, displayName, owner, ownerEmail, labels: metadata ?? {}, zone, notify };
 }
 
-/** The first one too many makes the summary due. */
+/**
+ * Counts a notification against the hourly limit and returns whether it may be sent. The first excess schedules the
+ * summary.
+ */
 function hasTurn(applying: Applying, row: JobRow, happening: Happening): boolean {
   const { state, loggedMs } = applying;
   const { uid } = row;
@@ -90,7 +93,7 @@ function hasTurn(applying: Applying, row: JobRow, happening: Happening): boolean
   return count <= PER_HOUR_MAX;
 }
 
-/** Tells people what was held back in an hour that is over. */
+/** Sends the summaries for a throttling hour that has ended. */
 export function sumUp(applying: Applying, row: JobRow): void {
   const { state, loggedMs } = applying;
   const { untilMs, counts } = toldOf(state, row.uid);

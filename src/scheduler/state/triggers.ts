@@ -1,6 +1,6 @@
 /**
- * Triggers: each success of a parent has one outcome for each of its children, as each nominal time has one. They stand in the same
- * ledger (`fires.ts`), under the logged time at which the parent succeeded.
+ * Triggers: a parent's run produces one outcome for each child, just as a scheduled time does. They are stored in the
+ * child's fire history (`fires.ts`) under the logged time at which the parent's run ended.
  */
 import { heldUntilMs, pausesOf } from '../../jobs/pause.ts';
 import { CAUSE } from '../../jobs/run.ts';
@@ -14,7 +14,7 @@ import type { State } from './state.ts';
 
 export type Decision = Pick<NewFire, 'outcome' | 'reason'>;
 
-/** What becomes of a trigger of this child now. */
+/** Decides the outcome of triggering this child now. */
 export function decideTrigger({ state, loggedMs }: Applying, { uid, job }: JobRow, isInTheWay: boolean): Decision {
   if (job.disabled) return { outcome: 'skipped', reason: 'disabled' };
   if (isAtLevel(state, 8)) {
@@ -29,11 +29,12 @@ export function decideTrigger({ state, loggedMs }: Applying, { uid, job }: JobRo
   return hasRoom ? { outcome: 'open', reason: '' } : { outcome: 'missed', reason: 'shed' };
 }
 
-/** Gives the time under which the trigger stands in the ledger. */
+/** Records a trigger and returns its time in the fire history. */
 export function recordTrigger(applying: Applying, { uid, generation }: JobRow, decision: Decision): number {
   const { state, loggedMs, events } = applying;
   const head = newestFire(state, uid);
-  // Several runs of the parent may succeed in one ms. A row of its own needs a time of its own, and so does a miss, which is told.
+  // Several parent runs may end in the same ms. A separate row needs a distinct time, and so does a miss, which is
+  // notified.
   const isTold = decision.outcome === 'missed' && isAtLevel(state, 9);
   const isFolding = !isTold && head !== undefined && isAlike(head, { ...decision, generation });
   const atMs = Math.max(loggedMs, (head?.lastMs ?? 0) + (isFolding ? 0 : 1));
@@ -42,7 +43,9 @@ export function recordTrigger(applying: Applying, { uid, generation }: JobRow, d
   return atMs;
 }
 
-/** Of several in one entry the last stands some ms after it: nominal times must not begin before that. */
+/**
+ * Returns the newest trigger's time, which can be a few ms ahead of logged time. A new schedule must start after it.
+ */
 export function lastTriggerMs(state: State, uid: string): number {
   const head = newestFire(state, uid);
   return head?.isTrigger === true ? head.lastMs : 0;
@@ -53,7 +56,7 @@ export function newestFire(state: State, uid: string): FireRow | undefined {
   return fireHead === null ? undefined : state.get<FireRow>(keys.fire(uid, fireHead));
 }
 
-/** The time under which the outcome of a run stands in the ledger; null: it has none, such as a run by hand. */
+/** Returns the run's time in the fire history, or null if it has none, as for a manual run. */
 export function ledgerTimeOf({ cause, scheduledAtMs, triggeredMs }: RunRow): number | null {
   return cause === CAUSE.schedule ? scheduledAtMs : (triggeredMs ?? null);
 }

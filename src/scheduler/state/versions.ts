@@ -1,8 +1,8 @@
 /**
- * Versions of jobs: a put that changes a job keeps the job as it was, and so does a deletion. They hang on the name, so that a deleted
- * job can come back.
+ * Job versions: an update or deletion keeps the previous definition. Versions are keyed by name, so a deleted job can
+ * be restored.
  *
- *   version/<name>/<n>   first ─── next ◄── what the newest change took the place of        job/<uid>   the present version
+ *   version/<name>/<n>   first ─── next ◄── the replaced definition        job/<uid>   the current version
  */
 import { isSameJson } from '../../base/same-json.ts';
 import type { Signed } from '../../jobs/caller.ts';
@@ -13,32 +13,32 @@ import { keys } from './row-keys.ts';
 import type { JobRow } from './rows.ts';
 import type { State } from './state.ts';
 
-/** The entry that made something as it is. */
+/** The entry that made a change, and its author. */
 export interface Mark extends Signed {
   readonly index: number;
   /** Logged time. */
   readonly atMs: number;
 }
 
-/** `version/<name>/<n>`: a job as it was. */
+/** `version/<name>/<n>`: an earlier definition of a job. */
 export interface VersionRow extends Mark {
   readonly type: 'version';
   readonly job: ShortJob;
-  /** The job was deleted then. Absent: it was changed. */
+  /** Set if this version ended with the job's deletion. */
   readonly deleted?: Mark;
 }
 
-/** `versions/<name>`: those from first to next (exclusive) are kept. */
+/** `versions/<name>`: retained versions are numbered from `first` to `next` (exclusive). */
 export interface VersionsRow {
   readonly type: 'versions';
   readonly first: number;
   readonly next: number;
 }
 
-/** Of one job, beside the present one. */
+/** Earlier versions kept per job. */
 const VERSIONS_MAX = 50;
 
-/** Which entry made the job as it is. Puts that changed nothing do not count. */
+/** Returns the last entry that changed the job, ignoring puts that changed nothing. */
 export function madeBy({ made, modifiedIndex, openedMs, by }: JobRow): Mark {
   return made ?? { index: modifiedIndex, atMs: openedMs, ...(by === undefined ? {} : { by }) };
 }
@@ -47,7 +47,7 @@ export function isSameJob(left: Job, right: Job): boolean {
   return isSameJson(shortJob(left), shortJob(right));
 }
 
-/** For a job that is about to become `job`: keeps what it was, or who made it so. */
+/** Stores the old version if `job` differs from it, and otherwise returns the `made` field to carry over. */
 export function keepVersion(applying: Applying, before: JobRow, job: Job): Pick<JobRow, 'made'> {
   if (!isAtLevel(applying.state, 8)) return {};
   if (isSameJob(before.job, job)) return { made: madeBy(before) };
@@ -55,7 +55,7 @@ export function keepVersion(applying: Applying, before: JobRow, job: Job): Pick<
   return {};
 }
 
-/** They go with the record of the deletion: see `dropVersions`. */
+/** Stores a deleted job's last version. The versions are dropped when the deletion's audit row expires. */
 export function keepDeleted({ state, index, loggedMs, signature }: Applying, before: JobRow): void {
   if (isAtLevel(state, 8)) addVersion(state, before, { index, atMs: loggedMs, ...signature });
 }
@@ -70,7 +70,7 @@ function addVersion(state: State, before: JobRow, deleted?: Mark): void {
   state.put(keys.versions(name), { type: 'versions', first: isFull ? first + 1 : first, next: next + 1 });
 }
 
-/** Those that were made up to this entry: `VERSIONS_MAX` rows at most. */
+/** Drops the versions created up to `upToIndex`: at most `VERSIONS_MAX` rows. */
 export function dropVersions(state: State, name: string, upToIndex: number): void {
   const row = state.get<VersionsRow>(keys.versions(name));
   if (row === undefined) return;

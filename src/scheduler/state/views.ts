@@ -1,4 +1,4 @@
-/** What the state shows of its rows to those who answer clients. Times in ms; the doors write Dkron's JSON from it. */
+/** Views: the state as presented to the API, which converts them to Dkron-style JSON. Times are in ms. */
 import type { Exceptions } from '../../jobs/reading.ts';
 import type { Caller, Signed } from '../../jobs/caller.ts';
 import type { ExecutionState } from '../../jobs/execution.ts';
@@ -20,11 +20,11 @@ export interface JobView extends Signed {
   readonly lastErrorMs: number | null;
   readonly status: JobStatus;
   readonly nextMs: number | null;
-  /** Of a job with `max_runs`: runs that its schedule has started. Absent: none. */
+  /** Scheduled runs counted towards `max_runs`; absent if 0. */
   readonly startedRuns?: number;
   /** Names of the children. */
   readonly dependentJobs: readonly string[];
-  /** Zone that the schedule is read in. */
+  /** The schedule's time zone. */
   readonly zone: string;
   /** Where `@every` counts from; absent for a job that was deleted. */
   readonly anchorMs?: number;
@@ -32,32 +32,32 @@ export interface JobView extends Signed {
   readonly exceptions?: Exceptions;
   readonly createdMs: number;
   readonly modifiedIndex: number;
-  /** Where the newest nominal times with an outcome were missed: these. `status` says nothing where no run begins. */
+  /** The latest scheduled times, if they were missed. `status` does not reflect runs that never started. */
   readonly missed: MissView | null;
-  /** One whose `untilMs` is past is over. Absent for a job that was deleted. */
+  /** The pause has ended if its `untilMs` is in the past. Absent for a deleted job. */
   readonly paused?: PauseView | null;
-  /** Of a child: whether its parent can start it, and how the parent's last run ended. Absent for a job that was deleted. */
+  /** For a child: whether its parent can trigger it, and how the parent's last run ended. Absent for a deleted job. */
   readonly parentStatus?: JobStatus | 'disabled' | 'missing';
-  /** Of a job with several parents: those whose ends it has, for its next run. */
+  /** For a job with several parents: the parent runs collected for its next run. */
   readonly arrived?: readonly Arrival[];
-  /** Who mends what is wrong with it; one whose `untilMs` is past is over. Absent: nobody does. */
+  /** The acknowledgement, if any. It has expired if its `untilMs` is in the past. */
   readonly taken?: Taken;
   readonly quarantine?: Quarantine;
-  /** Of a child: what became of the newest successes of its parent; absent where nothing is recorded of any. */
+  /** For a child: the outcome of its latest triggers, if any are recorded. */
   readonly triggered?: TriggerView;
-  /** Since when its oldest open run waits for a place; null: none does. Absent in the answer to a change. */
+  /** When its oldest active run started waiting for a slot, or null. Absent in the response to a change. */
   readonly waitingSinceMs?: number | null;
 }
 
-/** Without `label` it is the job's own. */
+/** Without `label`, the pause is the job's own. */
 export type PauseView = Pause & { readonly label?: Label | null };
 
-/** `skipped` and `missed` ones have no run. */
+/** `skipped` and `missed` triggers have no run. */
 export type TriggerView = Pick<FireView, 'firstMs' | 'lastMs' | 'count' | 'outcome' | 'reason'>;
 
 export type MissView = Pick<FireView, 'firstMs' | 'lastMs' | 'count' | 'reason'>;
 
-/** `by`: who started the run by hand. */
+/** `by`: who requested the run. */
 export interface RunView extends Signed {
   readonly id: string;
   readonly job: string;
@@ -75,34 +75,34 @@ export interface RunView extends Signed {
   readonly leftOut?: LeftOut;
   readonly change?: RunChange;
   readonly parents?: readonly Arrival[];
-  /** It needs ends of its parents from then on. */
+  /** The run needs parent runs that end at or after this time. */
   readonly needsSinceMs?: number;
   readonly stoppedBy?: Caller;
   readonly updatedBy?: Caller;
-  /** Of a run that was delayed. */
+  /** When a delayed run's delay ends or ended. */
   readonly beginsMs?: number;
   readonly key?: string;
   readonly concurrencyKey?: string;
-  /** Among the waiting runs of its job. Absent: 0. */
+  /** Priority among the job's waiting runs. Defaults to 0. */
   readonly priority?: number;
-  /** Since when it waits for a place. Absent, or null: it does not. */
+  /** When it started waiting for a slot; absent or null if it is not waiting. */
   readonly waitingSinceMs?: number | null;
-  /** Units of shared limits, until it has ended. */
+  /** Shared-limit units held until the run ends. */
   readonly holds?: Units;
 }
 
-/** As the list of the runs of all jobs shows it. */
+/** An item in the run list across all jobs. */
 export interface ListedRun {
   readonly run: RunView;
-  /** Names of the nodes that it was given to. */
+  /** Names of its assigned nodes. */
   readonly nodes: readonly string[];
-  /** When its first attempt began, or was given to a node; null: none was. */
+  /** When its first attempt started or was assigned; null if there is none. */
   readonly startedMs: number | null;
-  /** From then to the end of its last attempt; null while it is open, or where it never began. */
+  /** Time from `startedMs` to the end of its last attempt; null if it is active or never started. */
   readonly tookMs: number | null;
-  /** When the next attempt may begin, of a run between two attempts. */
+  /** For a run awaiting a retry: when the next attempt may start. */
   readonly nextTryMs?: number;
-  /** The attempt that says why it failed; absent: there is none. */
+  /** The attempt that explains the failure, if any. */
   readonly telling?: ExecutionView | undefined;
 }
 
@@ -129,21 +129,21 @@ export interface ExecutionView {
   readonly storedBytes: number;
 }
 
-/** One instant that ran or is open, or a stretch that was skipped or missed. */
+/** One scheduled time that ran or is open, or a range that was skipped or missed. */
 export interface FireView {
   readonly firstMs: number;
   readonly lastMs: number;
   readonly count: number;
   readonly outcome: FireOutcome;
   readonly reason: FireReason;
-  /** Of a single instant that ran or is open. */
+  /** Run id, for a single time that ran or is open. */
   readonly run: string | null;
   readonly latenessMs: number | null;
-  /** How far its run is; absent where the run is no longer kept. */
+  /** The run's state; absent if the run is no longer retained. */
   readonly ended?: { readonly state: RunState; readonly finishedMs: number | null };
-  /** A backfill has made up for it. */
+  /** A backfill for it has succeeded. */
   readonly isMadeUp?: true;
-  /** Which nodes there were when the last of its instants was missed, as long as its run is kept. */
+  /** The node shortage at its last missed time, as long as that run is retained. */
   readonly lack?: Lack;
   readonly merged: number;
   readonly index: number;
@@ -156,9 +156,9 @@ export interface NodeView {
   readonly isServer: boolean;
   readonly isLeader: boolean;
   readonly isAlive: boolean;
-  /** Not alive since it has left; else it was given up. */
+  /** The node left gracefully instead of timing out. */
   readonly hasLeft: boolean;
-  /** An operator wants it to take no new work. */
+  /** An operator has stopped new work from being assigned to it. */
   readonly isDrained: boolean;
   readonly drainedBy?: Caller;
   readonly session: number;

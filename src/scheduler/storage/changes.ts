@@ -1,26 +1,26 @@
-/** What a flush brings to disk, in words for those who show it: which jobs, and what else. */
+/** Summarises what a flush writes, for clients that follow changes. */
 import { uidFromKey } from '../../jobs/ids.ts';
 import type { MetaRow } from '../state/rows.ts';
 import type { State } from '../state/state.ts';
 
 export type Changes = {
-  /** uids of the jobs of which any row has changed, those of their runs among them. Clients get names in their place. */
+  /** Uids of the jobs with any changed row, including rows of their runs. Clients receive names instead. */
   readonly jobs: readonly string[] | 'all';
-  /** Nodes came, went or were drained. */
+  /** A node row changed. */
   readonly nodes: boolean;
-  /** Limits, pauses of several jobs, settings, and whatever else holds for all. */
+  /** Limits, shared pauses, settings or other cluster-wide state changed. */
   readonly cluster: boolean;
 };
 
 export const ALL_CHANGED: Changes = { jobs: 'all', nodes: true, cluster: true };
 export const NOTHING_CHANGED: Changes = { jobs: [], nodes: false, cluster: false };
 
-/** More than these are 'all'. Few flushes bring so many, and after one that does lists of jobs read everything anew. */
+/** More changed jobs are reported as 'all'. That is rare, and makes job lists reload everything. */
 export const CHANGED_JOBS_MAX = 20_000;
 
 const OF_JOB = /^(?:job|status|run|execution|fire)\/([^/]+)/;
 
-/** What the next flush will write; `before` is the meta row of the flush before it. */
+/** Summarises the next flush; `before` is the meta row of the previous one. */
 export function unflushedChanges(state: State, before: MetaRow): Changes {
   const jobs = new Set<string>();
   let nodes = false;
@@ -50,7 +50,7 @@ function namedJobs(uids: readonly string[]): Changes['jobs'] {
   return uids.length > CHANGED_JOBS_MAX ? 'all' : uids;
 }
 
-/** Each change makes a new value. */
+/** Compares by identity, since every change creates a new value. */
 function isOther(before: MetaRow, now: MetaRow): boolean {
   return CLUSTER_FIELDS.some((field) => before[field] !== now[field]);
 }

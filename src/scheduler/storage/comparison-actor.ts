@@ -1,6 +1,6 @@
 /**
- * Tells the other servers what state this one has, hears what they have, and ends the process where most of them contradict
- * (decision 0024): the next start takes the state anew.
+ * Detects state divergence: exchanges row hashes with the other servers, and exits the process if a majority disagrees
+ * with this one (decision 0024). The next start rebuilds the state.
  *
  *   state actor ──noted──► here ──state-notes──► the others' comparison actors
  *                            └── outvoted ──► the state is marked as distrusted ──► the process ends
@@ -13,29 +13,29 @@ import { serversOf } from '../../raft/membership.ts';
 import type { Configuration } from '../../raft/raft-protocol.ts';
 import { Comparison, type StateNote, type Verdict } from './comparison.ts';
 
-/** Between comparison actors of two servers: its newest notes. */
+/** Carries a server's latest hashes to another server. */
 export interface StateNotesFrame {
   readonly type: 'state-notes';
   readonly notes: readonly StateNote[];
 }
 
 export type ComparisonMessage =
-  /** `storage`: the state that was noted, by the name of its storage. */
+  /** `storage` is the name of the storage that was hashed. */
   | { readonly type: 'noted'; readonly note: StateNote; readonly storage: string }
   | { readonly type: 'told'; readonly from: string; readonly notes: readonly StateNote[] }
   | { readonly type: 'marked'; readonly storage: string; readonly why: string; readonly error: string | null };
 
 export interface ComparisonOptions {
   readonly node: string;
-  /** In force, as this server knows; null before it has heard of any. */
+  /** The current Raft configuration, or null if none is known yet. */
   readonly configuration: () => Configuration | null;
-  /** Of the state that is in use now. */
+  /** Returns the name of the storage in use. */
   readonly storageName: () => string;
-  /** This state began empty with this process, since the one before could not be used. */
+  /** This process started with an empty state because the previous one was unusable. */
   readonly isAnew: boolean;
-  /** Has the next start take the state anew, durably. */
+  /** Durably marks the state so that the next start rebuilds it. */
   readonly distrust: (storage: string, why: string, done: (error: Error | null) => void) => void;
-  /** May get lost. */
+  /** Best-effort delivery. */
   readonly toServer: (server: string, message: StateNotesFrame) => void;
   readonly nameOf: (node: string) => string;
 }
@@ -51,12 +51,12 @@ export function createComparisonActor(
 class ComparisonActor implements Actor<ComparisonMessage> {
   readonly #options: ComparisonOptions;
   readonly #context: ActorContext<ComparisonMessage>;
-  /** Of differences, and of those that do not end: neither keeps the other out of the log. */
+  /** Separate rate limits for mismatches and for persistent mismatches, so that neither suppresses the other. */
   readonly #logs: { readonly differences: Pick<Log, 'warn'>; readonly doubts: Pick<Log, 'warn'> };
   readonly #comparison = new Comparison();
-  /** The state that the own notes are about. */
+  /** The storage that this server's hashes describe. */
   #storage: string;
-  /** It was taken anew, and nobody has confirmed it yet. To take it once more would not help. */
+  /** The state was rebuilt and no majority has confirmed it yet, so rebuilding it again would not help. */
   #isUnconfirmed: boolean;
   #isMarking = false;
 
@@ -70,7 +70,7 @@ class ComparisonActor implements Actor<ComparisonMessage> {
     };
     this.#storage = options.storageName();
     this.#isUnconfirmed = options.isAnew;
-    // So that the first difference is a rise.
+    // Initialise to 0 so that `increase()` sees the first mismatch.
     for (const outcome of ['equal', 'different']) context.metrics.count(METRIC, { outcome }, 0);
   }
 
@@ -86,7 +86,7 @@ class ComparisonActor implements Actor<ComparisonMessage> {
     }
   }
 
-  /** A snapshot may have replaced the state: what was found out about the old one is void. */
+  /** Discards this server's hashes if a snapshot has replaced the state. */
   #followStorage(): void {
     const storage = this.#options.storageName();
     if (storage === this.#storage) return;

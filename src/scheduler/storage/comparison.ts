@@ -1,32 +1,32 @@
 /**
- * Servers that have applied the same entry have the same state. Each notes its row hash at the same entries and tells the
- * others, so that one whose state has changed by itself, or was changed wrongly, finds out that it stands alone.
+ * Compares row hashes between servers. All servers record their hash at the same entries and exchange them, so a server
+ * with a corrupt or diverged state finds that it is in the minority.
  *
- * Only notes of equal index are compared, so a server that is behind, or was, is never suspected. What gets lost on the way
- * comes again with the next note, which brings those before it along.
+ * Only hashes at the same index are compared, so a lagging server is never suspected. Each message repeats the recent
+ * hashes, which makes up for lost messages.
  */
 import { type Electorate, jointVoteResult } from '../../raft/configuration.ts';
 
 export interface StateNote {
   readonly index: number;
-  /** The sum over all rows once this entry is applied. */
+  /** The row hash after this entry is applied. */
   readonly hash: number;
 }
 
 export type Verdict =
-  /** Too few have said what they have. */
+  /** No majority has reported the same hash yet. */
   | { readonly type: 'open' }
-  /** A majority has the state of this server. */
+  /** A majority has this server's state. */
   | { readonly type: 'confirmed' }
-  /** A majority has the same state, and this server another one. */
+  /** A majority agrees on a state that differs from this server's. */
   | { readonly type: 'outvoted'; readonly index: number; readonly by: readonly string[] };
 
-/** Logged time between two notes. */
+/** Logged time between two hashes. */
 const EVERY_MS = 10_000;
-/** Of each server: those who lag by less than so many can be compared. */
+/** Hashes kept per server. Servers that lag by fewer than this can be compared. */
 const NOTES_MAX = 8;
 
-/** The first entry of each ten seconds of logged time. The rows know that time, so all servers choose the same entries. */
+/** True for the first entry of each ten seconds of logged time, so all servers choose the same entries. */
 export function isNoted(loggedMsBefore: number, loggedMs: number): boolean {
   return Math.floor(loggedMs / EVERY_MS) > Math.floor(loggedMsBefore / EVERY_MS);
 }
@@ -35,7 +35,7 @@ export class Comparison {
   /** Oldest first. */
   #own: readonly StateNote[] = [];
   readonly #others = new Map<string, readonly StateNote[]>();
-  /** By server: the newest entry for which it was compared. */
+  /** By server: the newest index already compared. */
   readonly #compared = new Map<string, number>();
 
   get own(): readonly StateNote[] {
@@ -50,12 +50,12 @@ export class Comparison {
     this.#others.set(server, notes.slice(-NOTES_MAX));
   }
 
-  /** Another state has taken the place of the one that was noted. */
+  /** Forgets this server's hashes after its state was replaced. */
   forgetOwn(): void {
     this.#own = [];
   }
 
-  /** All others have left the cluster. */
+  /** Forgets all servers except these. */
   keep(servers: readonly string[]): void {
     for (const server of this.#others.keys()) {
       if (servers.includes(server)) continue;
@@ -64,7 +64,9 @@ export class Comparison {
     }
   }
 
-  /** The newest entry that this server and another one have noted; null if there is none, or it was looked at before. */
+  /**
+   * Compares the newest index that both servers have hashed. Returns null if there is none or it was already compared.
+   */
   compareWith(server: string): { readonly index: number; readonly isEqual: boolean } | null {
     const note = this.#own.findLast(({ index }) => this.#hashOf(server, index) !== undefined);
     if (note === undefined || note.index <= (this.#compared.get(server) ?? 0)) return null;
@@ -72,7 +74,7 @@ export class Comparison {
     return { index: note.index, isEqual: this.#hashOf(server, note.index) === note.hash };
   }
 
-  /** By the newest entry for which a majority agrees on anything; `node` is this server, whether it votes or not. */
+  /** Decides by the newest index at which a majority agrees. `node` is this server, which need not be a voter. */
   judge(node: string, electorate: Electorate): Verdict {
     for (const { index, hash } of this.#own.toReversed()) {
       const hashOf = (server: string) => (server === node ? hash : this.#hashOf(server, index));

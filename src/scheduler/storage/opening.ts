@@ -1,11 +1,11 @@
 /**
- * The state of a server at its start. One that is damaged, or that most servers contradict, is not used again: an empty
- * one takes its place, and is filled from this server's own log or by the leader (decision 0024).
+ * Opens the state at startup. A state that is corrupt or has diverged from the majority is replaced by an empty one,
+ * which is rebuilt from this server's log or from the leader (decision 0024).
  *
- *   old state, damaged or distrusted ──► pointer file names an empty one ──► a snapshot is there ──► the old one is removed
+ *   corrupt or distrusted state ──► pointer file switches to an empty one ──► snapshot installed ──► old state removed
  *
- * Until then the old one may be the last there is. After a crash before the pointer file is replaced, the next start finds
- * the same old state as damaged as it was; after that, an empty state like that of a server which has just begun.
+ * The old state is kept until then because it may be the last copy. After a crash before the switch, the next start
+ * finds the same corrupt state; after it, an empty state like a new server's.
  */
 import { CodedError, messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/telemetry.ts';
@@ -18,23 +18,23 @@ import { beginStateAnew, type OpenedStorage, openStateStorage, pointToState, rea
 import { findDamage } from './verify.ts';
 
 export interface OpenedState extends OpenedStorage {
-  /** It begins empty, in the place of one that could not be used. */
+  /** The state is empty and replaces an unusable one. */
   readonly isAnew: boolean;
 }
 
 export interface OpeningOptions {
   readonly disk: Disk;
   readonly log: Log;
-  /** Asked only where the state cannot be used. */
+  /** Called only if the state is unusable. */
   readonly findSource: () => Promise<StateSource>;
 }
 
-/** Throws `directory-unusable` where the state cannot be used, and cannot be had from anywhere else. */
+/** Throws `directory-unusable` if the state is unusable and cannot be rebuilt. */
 export async function openSoundState({ disk, log, findSource }: OpeningOptions): Promise<OpenedState> {
   const names = await readStateNames(disk);
   const { storage, fault } = await openAndLook(disk, names.name);
   if (fault === null) {
-    // The log has filled it, without a snapshot.
+    // The state was rebuilt from the log without a snapshot, so the old one can go.
     if (names.kept !== null && stateMeta(storage).index > 0) await pointToState(disk, names.name);
     return { ...names, storage, isAnew: false };
   }
@@ -76,25 +76,25 @@ function nobodyHasIt(found: string): CodedError {
   );
 }
 
-/** A small file that names the state which must not be used again, and says why. It outlives the process that found it out. */
+/** Marker file with the name of a state that must not be used again, and the reason. */
 const DISTRUST_FILE = 'distrusted-state';
 
 export function distrustState(disk: Disk, name: string, why: string): Promise<void> {
   return disk.replaceFile(DISTRUST_FILE, Buffer.from(`${name}\n${why}`));
 }
 
-/** Why the state of this name must not be used; null if it may. */
+/** Returns why this state must not be used, or null if it may. */
 export async function whyDistrusted(disk: Disk, name: string): Promise<string | null> {
   const noted = await disk.readFile(DISTRUST_FILE);
   if (noted === undefined || noted.length === 0) return null;
   const [distrusted, why = ''] = Buffer.from(noted).toString('utf8').split('\n');
   if (distrusted === name) return why;
-  // A crash came between the end of that state and the next line.
+  // A stale marker: the process crashed after replacing that state and before clearing the file.
   await endDistrust(disk);
   return null;
 }
 
-/** The state is gone. Before a snapshot is taken, for that may bring its name back. */
+/** Clears the marker. This must happen before a snapshot is installed, which may reuse the name. */
 function endDistrust(disk: Disk): Promise<void> {
   return disk.replaceFile(DISTRUST_FILE, new Uint8Array());
 }

@@ -1,6 +1,6 @@
 /**
- * The durable state as a stream of rows, and back. A received state goes into a storage of its own; only when its row
- * hash is right does the pointer file name it, and from then on it is the state.
+ * Streams the durable state as a Raft snapshot, and installs received ones. A snapshot is written to a separate
+ * storage, and the pointer file switches to it only after its row hash is verified.
  */
 
 import type { Clock, Timer } from '../../base/time.ts';
@@ -19,7 +19,7 @@ const ROWS_PER_PAGE = 500;
 const LEFT_MS = 60_000;
 const ALL_ROWS = { from: '', to: '\x7f' };
 
-/** What the state says of where it stands, for the log. */
+/** Returns the index and term of the last entry applied to the stored state. */
 export function stateMeta(storage: Storage): SnapshotMeta {
   const { appliedIndex, appliedTerm } = readMeta(storage);
   return { index: appliedIndex, term: appliedTerm };
@@ -30,7 +30,7 @@ export function createSnapshotPort(options: {
   readonly state: State;
   readonly names: StateNames;
   readonly clock: Clock;
-  /** The state has moved to another storage: second handles must follow. */
+  /** Called when the state moves to another storage, so that read handles can follow. */
   readonly onReplaced: (name: string) => void;
 }): SnapshotPort & { close(): void } {
   const { disk, state, clock } = options;
@@ -39,7 +39,7 @@ export function createSnapshotPort(options: {
   let attempts = 0;
   let removal: Timer | undefined;
   const onInstalled = (name: string, closing: Promise<void>): void => {
-    // Readers with a handle of their own keep theirs until they have followed, long before it is removed.
+    // Readers with their own handle switch over long before the old storage is removed.
     leftovers.add(present, closing);
     if (kept !== null) leftovers.add(kept, closing);
     [present, kept] = [name, null];
@@ -67,7 +67,7 @@ export function createSnapshotPort(options: {
           null,
         );
       }
-      // No two attempts share a name: the one before may still be closing.
+      // Each attempt needs a unique name, since the previous storage may still be closing.
       attempts += 1;
       const name = `${FIRST_NAME}-${meta.index}-${meta.term}-${attempts}`;
       leftovers.remove();
@@ -108,7 +108,7 @@ class RowReader implements SnapshotReader {
     this.#snapshot.close();
   }
 
-  /** As many rows as fit a chunk, at least one: `u32 key length, key, u32 value length, value` each. */
+  /** Encodes as many rows as fit a chunk, at least one, each as `u32 key length, key, u32 value length, value`. */
   #take(): Uint8Array {
     const parts: Buffer[] = [];
     let bytes = 0;
@@ -131,7 +131,7 @@ class RowReader implements SnapshotReader {
 interface Receiving {
   readonly disk: Disk;
   readonly state: State;
-  /** `closing`: of the storage that held the state before. */
+  /** `closing` resolves when the previous storage is closed. */
   readonly onInstalled: (name: string, closing: Promise<void>) => void;
   readonly name: string;
   readonly storage: Storage;
@@ -139,7 +139,10 @@ interface Receiving {
   readonly leftovers: Leftovers;
 }
 
-/** Storages that this port has left. They go a minute after an install, before the next is received, or at the next start. */
+/**
+ * Abandoned storages. They are removed a minute after an install, before the next snapshot is received, or at the next
+ * start.
+ */
 class Leftovers {
   readonly #disk: Disk;
   readonly #closed: string[] = [];
@@ -148,7 +151,7 @@ class Leftovers {
     this.#disk = disk;
   }
 
-  /** `name` is on disk until then, and no longer used by this thread. */
+  /** Marks a storage for removal once `closing` resolves. */
   add(name: string, closing: Promise<void>): void {
     void closing.then(() => this.#closed.push(name));
   }
@@ -156,7 +159,7 @@ class Leftovers {
   remove(): void {
     for (const name of this.#closed.splice(0)) {
       this.#disk.removeStorage(name).catch(() => {
-        // It goes at the next start.
+        // The next start removes it.
       });
     }
   }
@@ -191,11 +194,11 @@ class RowWriter implements SnapshotWriter {
     if (found.index !== meta.index || readRowHash(storage) !== this.#rowHash) {
       return done(this.#damaged());
     }
-    // Thrown, not told: who cannot use it must stop, and not ask for another one.
+    // Throw instead of reporting an error: this build must stop, not request another snapshot.
     checkLevel(readMeta(storage), state.knownLevel);
     pointToState(disk, name).then(
       () => {
-        // The server stops meanwhile: its next start finds the new state by its name.
+        // The server is shutting down; its next start finds the new state through the pointer file.
         if (this.#isAborted) return;
         const old = state.storage;
         state.replaceStorage(storage);
@@ -215,7 +218,7 @@ class RowWriter implements SnapshotWriter {
   }
 }
 
-/** Undefined if it is not whole rows with keys that a storage takes. */
+/** Returns undefined if the chunk has a truncated row or an invalid key. */
 function rowsOfChunk(chunk: Uint8Array): PutWrite[] | undefined {
   const rows: PutWrite[] = [];
   const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength);
@@ -233,7 +236,7 @@ function rowsOfChunk(chunk: Uint8Array): PutWrite[] | undefined {
 
 const STORAGE_KEY = /^[\x20-\x7e]+$/;
 
-/** Too large for any chunk where there is no length to read. */
+/** Returns infinity if the length field is truncated, which fails the caller's bounds check. */
 function lengthAt(bytes: Buffer, offset: number): number {
   return offset + 4 <= bytes.length ? bytes.readUInt32BE(offset) : Number.POSITIVE_INFINITY;
 }

@@ -1,6 +1,6 @@
 /**
- * Runs the state machine: applies what raft commits, in slices, so that ticks and heartbeats run in between; has the changed
- * rows written behind it (`storing.ts`); tells the others what has happened.
+ * Runs the state machine. It applies committed entries in time slices so that ticks and heartbeats run in between,
+ * flushes changed rows in the background (`storing.ts`), and publishes events.
  */
 
 import type { Actor, ActorContext, ActorRef, AskOutcome, Reply } from '../../actors/actor.ts';
@@ -19,9 +19,9 @@ import { type StoredAnswer, Storing } from './storing.ts';
 
 export type StateMessage =
   | RaftEvent
-  /** Asked: answered once the disk has all that is applied now; or, if linearizable, all that was acknowledged anywhere. */
+  /** Replies once everything applied so far is on disk or, if linearizable, everything acknowledged by any server. */
   | { readonly type: 'await-stored'; readonly isLinearizable?: boolean }
-  /** Asked: the same for one job, from memory: the disk need not have it yet. */
+  /** Reads one job from memory with the same consistency, without waiting for the disk. */
   | { readonly type: 'read-job'; readonly name: string; readonly isLinearizable: boolean }
   | {
       readonly type: 'read-index';
@@ -37,37 +37,39 @@ export type StateMessage =
       readonly error: string | null;
       readonly changes: Changes | null;
     }
-  /** From now on, or no longer, the backend hears with its progress what has changed on disk; first, that all has. */
+  /**
+   * Turns on or off the change summaries in the backend's progress messages. The first reports everything as changed.
+   */
   | { readonly type: 'follow'; readonly isOn: boolean };
 
-/** `job`: the name of the one that is read; null: the disk must have the state. */
+/** `job` is the name of the job to read, or null to wait for the state to reach the disk. */
 interface Reader {
   readonly job: string | null;
   readonly reply: Reply<StoredAnswer>;
 }
 
-/** How far this server is and who leads: told with each change of role and each flush. */
+/** This server's indexes and the current leader, sent after each role change and flush. */
 export interface Progress extends Standing {
   readonly type: 'progress';
-  /** Known here to be committed; never below what is applied. */
+  /** The commit index known here; never below `appliedIndex`. */
   readonly commitIndex: number;
   readonly appliedIndex: number;
-  /** On disk, so that a second handle sees it. */
+  /** The last index on disk, and so visible to other read handles. */
   readonly storedIndex: number;
   readonly loggedMs: number;
-  /** Where the state lies on disk; changes when a snapshot is installed. */
+  /** Name of the state's storage; changes when a snapshot is installed. */
   readonly storageName: string;
-  /** What is new on disk since the progress before; to the backend alone, while it follows. */
+  /** What reached the disk since the previous message. Sent only to the backend, while it follows changes. */
   readonly changes?: Changes;
 }
 
-/** Who votes and who learns, as raft tells it. */
+/** The voters and learners, as reported by Raft. */
 export type ConfigurationMessage = Extract<RaftEvent, { readonly type: 'configuration' }>;
 
 export interface LeadingMessage {
   readonly type: 'leading';
   readonly isLeading: boolean;
-  /** Raft's. */
+  /** The Raft term. */
   readonly term: number;
 }
 
@@ -80,24 +82,24 @@ export interface StateOptions {
   readonly state: State;
   readonly storageName: () => string;
   readonly raft: () => ActorRef<RaftRequest, RaftAnswer>;
-  /** Works only while this server leads: hears that it does, and all that happens from then on. */
+  /** The scheduler actor. It receives leadership changes, and all events while this server leads. */
   readonly leader: () => ActorRef<LeadingMessage | EventsMessage, unknown>;
-  /** Follows how far this server is, and which jobs are gone; perhaps on another thread, so it gets little. */
+  /** Receives progress and job deletions only, since it may be on another thread. */
   readonly backend: () => ActorRef<EventsMessage | Progress | ConfigurationMessage, unknown> | null;
-  /** Answers clients here: hears all events and progress, on every server. */
+  /** Responds to this server's clients, and receives all events and progress. */
   readonly calls: () => ActorRef<EventsMessage | Progress, unknown>;
   readonly onConfiguration: (message: ConfigurationMessage) => void;
-  /** What the state is after some entries, the same ones on all servers. */
+  /** Receives the row hash after certain entries, which are the same on all servers. */
   readonly onNoted: (note: StateNote) => void;
-  /** After each entry; the simulator checks its invariants here. */
+  /** Called after each entry; the simulator checks its invariants here. */
   readonly onApplied?: (entry: Entry, events: readonly StateEvent[]) => void;
 }
 
-/** No slice of applying holds up its thread for longer. */
+/** Maximum time that applying may block the thread. */
 const SLICE_MS = 5;
 const FAILURE_LINES_PER_MINUTE = 20;
 const READERS_MAX = 10_000;
-/** Raft answers sooner, by its own election timeout; this is for one that does not. */
+/** A fallback deadline: Raft normally replies within its election timeout. */
 export const READ_INDEX_MS = 4_000;
 
 export function createStateActor(
@@ -118,15 +120,15 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     leader: null,
     isReady: false,
   };
-  /** Told by raft, and held back: a server leads only once everything committed before is applied. */
+  /** A pending role change. A server acts as leader only after applying everything committed earlier. */
   #nextRole: Extract<RaftEvent, { type: 'role' }> | null = null;
   #isContinuing = false;
   #commitIndex: number;
   readonly #storing: Storing;
   readonly #failureLog: Pick<Log, 'error'>;
-  /** Linearizable reads for which raft is to be asked next. */
+  /** Linearizable reads waiting for the next ReadIndex request. */
   #readers: Reader[] = [];
-  /** Reads of jobs that wait until this server has applied an index. */
+  /** Job reads waiting for this server to apply an index. */
   #behind: { readonly index: number; readonly reader: Reader }[] = [];
   #isAskingRaft = false;
 
@@ -154,7 +156,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
         return this.#storing.whenStored(this.#options.state.meta.appliedIndex, reply);
       case 'read-job':
         if (message.isLinearizable) return this.#readLinear({ job: message.name, reply });
-        // A server that has lost its disk knows no job yet.
+        // Wait for at least one entry: a server that lost its disk knows no jobs yet.
         return this.#read({ job: message.name, reply }, Math.max(1, this.#options.state.meta.appliedIndex));
       case 'read-index':
         return this.#takeReadIndex(message);
@@ -182,7 +184,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
         return this.#flushed(message);
       case 'follow':
         this.#storing.isFollowed = message.isOn;
-        // A flush that is under way tells it when it ends: who hears it twice reads everything twice.
+        // A flush in progress reports when it ends; a second report would make clients reload twice.
         return this.#storing.isFlushing ? undefined : this.#tellProgress(ALL_CHANGED);
     }
   }
@@ -193,10 +195,10 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     const { records } = state.meta;
     const events = this.#applySlice();
     this.#readBehind();
-    // A token that was revoked must not work until the next flush.
+    // Flush immediately, or a revoked token would keep working until the next flush.
     if (state.meta.records !== records) this.#storing.hurry();
     if (this.#next < this.#queue.length) {
-      // Where the disk is behind, the end of its flush goes on with the work.
+      // If the disk is behind, the end of the current flush resumes applying.
       if (!this.#storing.isBehind) this.#continue();
     } else {
       this.#queue.length = 0;
@@ -224,14 +226,14 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
       const command = entry.kind === 'command' ? decodeCommand(entry.data) : null;
       const { loggedMs } = state.meta;
       const events = apply(state, entry, command);
-      // Costs no more than a flush, which then has the rows encoded already.
+      // Hashing adds no cost, because the next flush reuses the encoded rows.
       if (isNoted(loggedMs, state.meta.loggedMs)) onNoted({ index: entry.index, hash: state.rowHash() });
       onApplied?.(entry, events);
       for (const event of events) {
         if (event.type === 'apply-failed') this.#reportFailure(event);
         all.push(event);
       }
-      // Each time: one entry may hold five hundred results.
+      // Check after every entry, since one may hold hundreds of results.
       if (clock.monotonic() - startMs >= SLICE_MS) break;
     }
     if (this.#next > first) this.#options.raft().send({ type: 'applied', index: state.meta.appliedIndex });
@@ -248,7 +250,8 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     const before = this.#role;
     const wasLeading = isLeading(before);
     const role = this.#nextRole;
-    // That it leads no longer holds at once: what its nodes may do is for another to say, however far this one is behind.
+    // Losing leadership takes effect immediately, however far this server is behind, since another leader now directs
+    // the nodes.
     if (role !== null && (this.#next === this.#queue.length || !isLeading(role))) {
       this.#role = role;
       this.#nextRole = null;
@@ -260,16 +263,16 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
       if (removals.length > 0) this.#options.backend()?.send({ type: 'events', events: removals });
       if (wasLeading) this.#options.leader().send({ type: 'events', events });
     }
-    // Another term is a change too: what happened between the two was held back until all was applied.
+    // A new term is also a change: the role changes in between may have been coalesced.
     if (isLeading(this.#role) !== wasLeading || (wasLeading && this.#role.term !== before.term)) {
       this.#options.leader().send({ type: 'leading', isLeading: isLeading(this.#role), term: this.#role.term });
     }
   }
 
   /**
-   * Must see every write acknowledged before it: raft says how far this server has to be (ReadIndex, thesis §6.4). A read may
-   * only use an answer that was asked for after it came; those that come while raft is asked wait together for the next answer,
-   * so any number of reads costs one question at a time.
+   * A linearizable read must see every write acknowledged before it, so Raft supplies the index to wait for (ReadIndex,
+   * thesis §6.4). A read may only use a ReadIndex requested after it arrived. Reads that arrive during a request share
+   * the next one, so only one is in flight.
    */
   #readLinear(reader: Reader): void {
     if (this.#readers.length >= READERS_MAX) return reader.reply({ type: 'unreadable', code: 'overloaded' });
@@ -317,7 +320,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     if (error !== null) throw new CodedError('storage-failed', `the state could not be written: ${error}`);
     this.#storing.flushed(index);
     this.#options.raft().send({ type: 'stored', index: this.#storing.storedIndex });
-    // A flush that began before anybody followed has not looked.
+    // A flush that started before anyone followed changes has no summary.
     this.#tellProgress(changes ?? ALL_CHANGED);
     if (this.#next < this.#queue.length && !this.#isContinuing) this.#continue();
     this.#storing.flush();

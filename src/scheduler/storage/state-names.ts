@@ -1,16 +1,16 @@
-/** Which storage holds the state: a pointer file names it, so that another one takes its place at once or not at all. */
+/** A pointer file holds the name of the state's storage, so that the state can be replaced atomically. */
 import type { Disk } from '../../store/disk.ts';
 import type { Storage } from '../../store/storage.ts';
 
 const POINTER_FILE = 'state-name';
-/** All others begin with it. */
+/** The initial storage name, and the prefix of all later ones. */
 export const FIRST_NAME = 'state';
 
-/** What the pointer file says, a name a line. */
+/** The pointer file's content, one name per line. */
 export interface StateNames {
-  /** Of the storage that holds the state now. */
+  /** The storage that holds the state. */
   readonly name: string;
-  /** Of a state that cannot be used, and is not removed before there is another: it may be the last one. Null: none. */
+  /** An unusable state that is kept until it is replaced, since it may be the last copy; otherwise null. */
   readonly kept: string | null;
 }
 
@@ -18,7 +18,7 @@ export interface OpenedStorage extends StateNames {
   readonly storage: Storage;
 }
 
-/** The storage that holds the state now; what an unfinished install left is removed. */
+/** Opens the current storage, and removes leftovers of unfinished installs. */
 export async function openStateStorage(disk: Disk): Promise<OpenedStorage> {
   const names = await readStateNames(disk);
   for (const other of await disk.storageNames()) {
@@ -28,7 +28,7 @@ export async function openStateStorage(disk: Disk): Promise<OpenedStorage> {
   return { ...names, storage: await disk.openStorage(names.name) };
 }
 
-/** The same for a second handle, which removes nothing: another state may just be received. */
+/** Opens an additional handle. It removes nothing, since a snapshot may be arriving. */
 export async function openCurrentState(disk: Disk): Promise<OpenedStorage> {
   const names = await readStateNames(disk);
   return { ...names, storage: await disk.openStorage(names.name) };
@@ -41,18 +41,18 @@ export async function readStateNames(disk: Disk): Promise<StateNames> {
   return { name, kept };
 }
 
-/** From now on this storage is the state, and a kept one goes at the next start. */
+/** Makes this storage the state. A kept storage is removed at the next start. */
 export function pointToState(disk: Disk, name: string): Promise<void> {
   return disk.replaceFile(POINTER_FILE, Buffer.from(name));
 }
 
-/** An empty state in the place of one that is closed. The old one is kept, unless the log can make it again. */
+/** Replaces a closed state with an empty one. The old one is kept unless the log can rebuild it. */
 export async function beginStateAnew(disk: Disk, old: StateNames, isInLog: boolean): Promise<OpenedStorage> {
-  // Where one is kept, the state after it was still waiting for a snapshot.
+  // If a state is already kept, its successor was still waiting for a snapshot.
   const kept = isInLog ? null : (old.kept ?? old.name);
   let name = FIRST_NAME;
   for (let number = 0; name === old.name || name === kept; number += 1) name = `${FIRST_NAME}-${number}`;
-  // A crash may have left one of that name, with rows.
+  // A crash may have left a non-empty storage of that name.
   await disk.removeStorage(name);
   const storage = await disk.openStorage(name);
   await pointToState(disk, kept === null ? name : `${name}\n${kept}`);

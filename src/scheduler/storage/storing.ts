@@ -1,6 +1,6 @@
 /**
- * The disk behind the apply: changed rows are written one synced batch at a time, and whoever is to read them there waits until
- * the disk has them.
+ * Write-behind flushing: writes changed rows one synced batch at a time, and makes disk readers wait until their index
+ * is stored.
  */
 import type { Reply } from '../../actors/actor.ts';
 import type { Clock } from '../../base/time.ts';
@@ -10,37 +10,37 @@ import { type Changes, unflushedChanges } from './changes.ts';
 
 export type StoredAnswer =
   | { readonly type: 'stored'; readonly index: number }
-  /** To `read-job`; null: there is none of this name. */
+  /** The reply to `read-job`; null if the job does not exist. */
   | { readonly type: 'job'; readonly job: JobRow | null }
-  /** `no-leader`: only to those who want a linearizable read. */
+  /** `no-leader` occurs only for linearizable reads. */
   | { readonly type: 'unreadable'; readonly code: 'no-leader' | 'overloaded' };
 
 export interface StoringOptions {
   readonly state: State;
   readonly clock: Clock;
-  /** Has `flushDue` called after so long. */
+  /** Schedules a call of `flushDue`. */
   readonly flushAfter: (delayMs: number) => void;
-  /** Has `encode` called in a turn of its own. */
+  /** Schedules a call of `encode` in a separate turn. */
   readonly encodeNext: () => void;
-  /** Has `flushed` called, unless there was an error. `changes`: what is new on disk, where somebody follows; else null. */
+  /** Must lead to a call of `flushed` unless there was an error. `changes` is null unless changes are followed. */
   readonly onFlushed: (index: number, error: Error | null, changes: Changes | null) => void;
 }
 
 /**
- * At most one flush in this time, unless a read waits for it: rows that change with every run are written once for many, and rows that
- * come and go in between never. What a crash takes along the log has.
+ * Minimum interval between flushes, unless a read is waiting. Frequently changed rows are then written once and
+ * short-lived rows never. After a crash, the log replays what was not flushed.
  */
 const FLUSH_EVERY_MS = 1_000;
-/** If so many rows have changed by then, a crowd has begun to run. Its rows change again soon, so the flush waits for its end. */
+/** This many dirty rows indicate a burst. Its rows will change again soon, so the flush waits longer. */
 const CROWD_ROWS = 8_000;
 const CROWD_MS = 3_000;
-/** No flush waits for longer with so many. */
+/** This many dirty rows are flushed immediately. */
 const FLUSH_ROWS = 60_000;
-/** Of a flush in one turn: some 5 ms, since heartbeats wait meanwhile. */
+/** Rows encoded per turn: about 5 ms, during which heartbeats wait. */
 const ENCODED_PER_TURN = 1_000;
-/** Rows that may be ahead of the disk, some 60 MB. */
+/** Maximum unflushed rows, about 60 MB. */
 const UNFLUSHED_ROWS_MAX = 80_000;
-/** Reads that wait for the disk; where it hangs, those whose askers have given up stay until it answers. */
+/** Maximum reads waiting for the disk. If it hangs, abandoned reads also stay until it responds. */
 const WAITING_MAX = 20_000;
 
 export class Storing {
@@ -49,13 +49,13 @@ export class Storing {
   #isFlushing = false;
   #isFlushAsked = false;
   #isHurried = false;
-  /** Somebody wants to hear what each flush brings. */
+  /** Whether to summarise each flush's changes. */
   isFollowed = false;
-  /** As the last flush wrote it, or is writing it. */
+  /** The meta row of the last or current flush. */
   #flushedMeta: MetaRow;
-  /** When the last flush began, monotonic. */
+  /** Monotonic start time of the last flush. */
   #flushedMs = Number.NEGATIVE_INFINITY;
-  /** Reads, in the order of their index. */
+  /** Waiting reads, sorted by index. */
   readonly #waiting: { readonly index: number; readonly reply: Reply<StoredAnswer> }[] = [];
 
   constructor(options: StoringOptions) {
@@ -64,7 +64,7 @@ export class Storing {
     this.#flushedMeta = options.state.meta;
   }
 
-  /** The disk has all up to there. */
+  /** The last index on disk. */
   get storedIndex(): number {
     return this.#storedIndex;
   }
@@ -73,12 +73,15 @@ export class Storing {
     return this.#isFlushing;
   }
 
-  /** So much is not on disk that nothing more is to be applied: raft's bound on what is not then slows the proposals. */
+  /**
+   * Backpressure: applying pauses while too many rows are unflushed, and Raft's limit on unapplied entries then slows
+   * proposals.
+   */
   get isBehind(): boolean {
     return this.#options.state.unflushed >= UNFLUSHED_ROWS_MAX;
   }
 
-  /** Answers once the disk has this entry. */
+  /** Replies once this index is on disk. */
   whenStored(index: number, reply: Reply<StoredAnswer>): void {
     if (index <= this.#storedIndex) return reply({ type: 'stored', index: this.#storedIndex });
     if (this.#waiting.length >= WAITING_MAX) return reply({ type: 'unreadable', code: 'overloaded' });
@@ -88,12 +91,12 @@ export class Storing {
     this.flush();
   }
 
-  /** The next flush waits for nothing but the one that is under way. */
+  /** Makes the next flush start as soon as the current one ends. */
   hurry(): void {
     this.#isHurried = true;
   }
 
-  /** Writes what is applied, now or soon. */
+  /** Writes the applied changes now, or schedules that. */
   flush(): void {
     const { state, clock, flushAfter, onFlushed } = this.#options;
     const index = state.meta.appliedIndex;
@@ -115,13 +118,13 @@ export class Storing {
     this.encode();
   }
 
-  /** Goes on with the flush that has begun. */
+  /** Continues encoding the current flush. */
   encode(): void {
     const { state, encodeNext } = this.#options;
     if (state.encode(ENCODED_PER_TURN)) encodeNext();
   }
 
-  /** The time is over for which `flushAfter` was called. */
+  /** Called when the `flushAfter` delay has passed. */
   flushDue(): void {
     this.#isFlushAsked = false;
     this.flush();
@@ -132,7 +135,7 @@ export class Storing {
     this.#follow(Math.max(this.#storedIndex, index));
   }
 
-  /** A snapshot has taken the place of the state. */
+  /** Called after a snapshot has replaced the state. */
   installed(index: number): void {
     this.#follow(index);
   }

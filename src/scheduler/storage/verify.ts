@@ -1,6 +1,6 @@
 /**
- * Is the state on disk what was written? After a stop that was not clean all rows are summed up again and compared
- * with the row hash that every batch carries: LevelDB can lose rows from the middle without an error.
+ * Verifies the state on disk. After an unclean shutdown, all rows are rehashed and compared with the stored row hash,
+ * because LevelDB can lose rows without reporting an error.
  */
 import { messageOf } from '../../base/errors.ts';
 import type { Disk } from '../../store/disk.ts';
@@ -9,31 +9,31 @@ import type { Storage } from '../../store/storage.ts';
 import { keys } from '../state/row-keys.ts';
 import { HASH_KEY, hashRow, readMeta, readRowHash } from '../state/state.ts';
 
-/** Names the state and the index at which it was closed; emptied at each start. */
+/** Records the state's name, index and hash at a clean shutdown. Emptied at each start. */
 const CLEAN_STOP_FILE = 'clean-stop';
 const ROWS_PER_PAGE = 2_000;
 
-/** What is wrong with the rows on disk, in words; null if nothing. To be called once, before the state is used. */
+/** Returns a description of the corruption, or null if there is none. Call it once, before the state is used. */
 export async function findDamage(disk: Disk, name: string, storage: Storage): Promise<string | null> {
   try {
     const noted = await disk.readFile(CLEAN_STOP_FILE);
     const isClean = noted !== undefined && Buffer.from(noted).toString('utf8') === noteOf(name, storage);
-    // Whatever happens from here on, the next start must look for itself.
+    // Clear the marker, so that a crash from here on forces verification.
     if (noted !== undefined && noted.length > 0) await disk.replaceFile(CLEAN_STOP_FILE, new Uint8Array());
     if (isClean) return null;
     const { type, appliedIndex } = readMeta(storage);
     const rowHash = readRowHash(storage);
-    // The hash does not cover the meta row. Without it a state seems to be at entry 0.
+    // The hash does not cover the meta row. Without that row the state appears to be at entry 0.
     if (type !== 'meta' || (appliedIndex === 0 && rowHash !== 0)) return 'its meta row is lost';
     return (await sumRows(storage)) === rowHash ? null : `its rows do not add up to the hash of entry ${appliedIndex}`;
   } catch (error) {
-    // So does a meta row that is torn, or has the content of another row.
+    // Syntax and type errors come from a meta row that is torn or holds another row's content.
     if (isDamage(error) || error instanceof SyntaxError || error instanceof TypeError) return messageOf(error);
     throw error;
   }
 }
 
-/** After the last flush, so that the next start need not read everything. */
+/** Call it after the final flush, so that the next start can skip verification. */
 export function noteCleanStop(disk: Disk, name: string, storage: Storage): Promise<void> {
   return disk.replaceFile(CLEAN_STOP_FILE, Buffer.from(noteOf(name, storage)));
 }
