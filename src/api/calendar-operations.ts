@@ -4,7 +4,7 @@ import { CALENDAR_BYTES_MAX, CLOSURE, CLOSURES_MAX, readCalendar } from '../jobs
 import { callerText } from '../jobs/caller.ts';
 import { writeInstant } from '../jobs/instant.ts';
 import { RECORD_NAME, RECORD_NAME_PATTERN } from '../jobs/letters.ts';
-import type { RecordRow } from '../scheduler/state/records.ts';
+import type { RecordRow } from '../scheduler/state/record-rows.ts';
 import type { Answer, ApiContext, Call } from './call.ts';
 import { parseJson, shorten } from './json-text.ts';
 import { invalid } from './problem.ts';

@@ -4,7 +4,7 @@ import { choice, count, time } from '../jobs/field-kinds.ts';
 import { writeInstant } from '../jobs/instant.ts';
 import type { Json } from '../jobs/job.ts';
 import { parentsFirst } from '../jobs/parents-first.ts';
-import type { EarlierResults } from '../scheduler/state/job-results.ts';
+import type { EarlierResults } from '../scheduler/state/intent.ts';
 import { type Answer, type ApiContext, type Call, warningHeader } from './call.ts';
 import { isPlainJob, writeJob } from './job-json.ts';
 import { checkJson, parseBody, shorten } from './json-text.ts';

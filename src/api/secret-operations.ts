@@ -15,7 +15,7 @@ import {
   secretNames,
   secretNamesIn,
 } from '../jobs/secrets/references.ts';
-import type { RecordRow } from '../scheduler/state/records.ts';
+import type { RecordRow } from '../scheduler/state/record-rows.ts';
 import { type Answer, type ApiContext, type Call, warningHeader } from './call.ts';
 import { parseJson, shorten } from './json-text.ts';
 import { invalid } from './problem.ts';

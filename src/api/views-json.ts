@@ -8,7 +8,7 @@ import { tagsOfNode } from '../jobs/placement.ts';
 import { shownKey } from '../jobs/repeat-key.ts';
 import { isFinished, nameOfCause } from '../jobs/run.ts';
 import type { WorkProgress } from '../jobs/work-progress.ts';
-import type { Arrival } from '../scheduler/state/arrivals.ts';
+import type { Arrival } from '../scheduler/state/status-row.ts';
 import type { ExecutionView, FireView, ListedRun, NodeView, RunView } from '../scheduler/state/views.ts';
 import { type JsonOut, WrittenJson } from './json-text.ts';
 import { lastLine } from './output-text.ts';

@@ -7,12 +7,12 @@ import { configWithLimits } from '../jobs/options/job-limits.ts';
 import { isRetriedAfterStop, isTriedWhenLost } from '../jobs/retry.ts';
 import { withRunChange } from '../jobs/run.ts';
 import { SECRETS_MAX, secretNames } from '../jobs/secrets/references.ts';
-import type { Arrival } from '../scheduler/state/arrivals.ts';
 import { isAtLevel } from '../scheduler/state/feature-level.ts';
-import type { RecordRow } from '../scheduler/state/records.ts';
+import type { RecordRow } from '../scheduler/state/record-rows.ts';
 import { keys } from '../scheduler/state/row-keys.ts';
 import type { ExecutionRow, JobRow, NodeRow, RunRow } from '../scheduler/state/rows.ts';
 import type { State } from '../scheduler/state/state.ts';
+import type { Arrival } from '../scheduler/state/status-row.ts';
 import { ACKNOWLEDGES_PER_MESSAGE, add, chunks, executeBatches } from './batches.ts';
 
 export interface OutgoingOptions {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RecordRow } from '../../src/scheduler/state/records.ts';
+import type { RecordRow } from '../../src/scheduler/state/record-rows.ts';
 import { jobView, NOW_MS } from './fake-backend.ts';
 import { at, setup } from './http-door.ts';
 

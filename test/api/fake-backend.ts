@@ -30,7 +30,7 @@ import type { LiveNode } from '../../src/jobs/job-check.ts';
 import type { Staleness } from '../../src/jobs/staleness.ts';
 import { Schedules } from '../../src/scheduler/leader/schedules.ts';
 import type { FinishedRun, JobResult, Result, Submission } from '../../src/scheduler/state/intent.ts';
-import type { RecordRow } from '../../src/scheduler/state/records.ts';
+import type { RecordRow } from '../../src/scheduler/state/record-rows.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/settings.ts';
 import type { ExecutionView, FireView, JobView, NodeView, RunView } from '../../src/scheduler/state/views.ts';
 import { ALL_CHANGED, NOTHING_CHANGED } from '../../src/scheduler/storage/changes.ts';

@@ -9,7 +9,7 @@ import type { Role } from '../../src/jobs/role.ts';
 import { readVariables, type Variables } from '../../src/jobs/variables.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import { jobView } from '../../src/scheduler/state/reader.ts';
-import type { TokenLimits } from '../../src/scheduler/state/records.ts';
+import type { TokenLimits } from '../../src/scheduler/state/record-rows.ts';
 import { Machine, MINUTE_MS } from '../scheduler/machine.ts';
 import { type FakeBackend, NOW_MS } from './fake-backend.ts';
 import { at, type Reply, setup } from './http-door.ts';

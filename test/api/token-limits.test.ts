@@ -6,7 +6,7 @@ import { hashOfToken } from '../../src/api/access/token-text.ts';
 import type { Backend } from '../../src/api/backend/backend.ts';
 import { API } from '../../src/api/operations.ts';
 import { fullJob, type ShortJob } from '../../src/jobs/job.ts';
-import type { TokenLimits } from '../../src/scheduler/state/records.ts';
+import type { TokenLimits } from '../../src/scheduler/state/record-rows.ts';
 import type { JobView } from '../../src/scheduler/state/views.ts';
 import { executionView, type FakeBackend, jobView, NOW_MS, runView } from './fake-backend.ts';
 import { at, type Reply, type Setup, setup } from './http-door.ts';

@@ -8,12 +8,17 @@ import { AUDIT_LISTS } from '../../src/scheduler/state/audit-rows.ts';
 import { calendarsOf } from '../../src/scheduler/state/calendars.ts';
 import { BOOT } from '../../src/scheduler/state/children.ts';
 import { triggersLeft } from '../../src/scheduler/state/children-left.ts';
-import type { RecordRow } from '../../src/scheduler/state/records.ts';
+import type { RecordRow } from '../../src/scheduler/state/record-rows.ts';
 import type { RequestRow } from '../../src/scheduler/state/request-row.ts';
 import { encodeRow } from '../../src/scheduler/state/row-bytes.ts';
 import { keys, padded } from '../../src/scheduler/state/row-keys.ts';
-import type { FireRow, GenerationRow, RunRow, StateRow } from '../../src/scheduler/state/rows.ts';
-import { NEVER_MS } from '../../src/scheduler/state/start-by.ts';
+import {
+  type FireRow,
+  type GenerationRow,
+  NEVER_MS,
+  type RunRow,
+  type StateRow,
+} from '../../src/scheduler/state/rows.ts';
 import { hashRow } from '../../src/scheduler/state/state.ts';
 import type { StatusRow } from '../../src/scheduler/state/status-row.ts';
 import { type Machine, makeJob } from './machine.ts';

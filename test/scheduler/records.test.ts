@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RecordRow, Records } from '../../src/scheduler/state/records.ts';
+import type { RecordRow, Records } from '../../src/scheduler/state/record-rows.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import { Machine } from './machine.ts';
 

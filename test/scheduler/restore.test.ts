@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Applying } from '../../src/scheduler/state/applying.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { KNOWN_LEVEL, type WrittenRow } from '../../src/scheduler/state/feature-level.ts';
 import { INDEX_GAP, idIndex } from '../../src/scheduler/state/id-index.ts';
-import { beginRecovery, type Recovery, type RestoreStep, restore } from '../../src/scheduler/state/restore-rows.ts';
-import { encodeRow, type WrittenRow } from '../../src/scheduler/state/row-bytes.ts';
+import { beginRecovery, type Recovery, restore } from '../../src/scheduler/state/restore-rows.ts';
+import type { RestoreStep } from '../../src/scheduler/state/restored.ts';
+import { encodeRow } from '../../src/scheduler/state/row-bytes.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type { MetaRow, StateRow } from '../../src/scheduler/state/rows.ts';
 import { checkState } from './invariants.ts';

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { VersionRow, VersionsRow } from '../../src/scheduler/state/audit-rows.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
-import { madeBy, type VersionRow, type VersionsRow } from '../../src/scheduler/state/versions.ts';
+import { madeBy } from '../../src/scheduler/state/versions.ts';
 import { Machine, MINUTE_MS, makeJob, NEXT_LEVEL } from './machine.ts';
 
 const ANN = { door: 'http', name: 'ann' } as const;

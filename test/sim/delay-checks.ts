@@ -6,11 +6,10 @@ import { hashKey, parseExecutionId, partsOfRun } from '../../src/jobs/ids.ts';
 import { isFinished } from '../../src/jobs/run.ts';
 import { isBatch } from '../../src/scheduler/state/batches.ts';
 import type { StateEvent } from '../../src/scheduler/state/event.ts';
+import type { LineRow } from '../../src/scheduler/state/queue-rows.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { RunRow } from '../../src/scheduler/state/rows.ts';
+import { NEVER_MS, type RunRow } from '../../src/scheduler/state/rows.ts';
 import { isKey } from '../../src/scheduler/state/run-keys.ts';
-import type { LineRow } from '../../src/scheduler/state/run-lines.ts';
-import { NEVER_MS } from '../../src/scheduler/state/start-by.ts';
 import type { State } from '../../src/scheduler/state/state.ts';
 import { check } from './violation.ts';
 

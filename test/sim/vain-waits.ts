@@ -5,7 +5,7 @@
 import { partsOfRun } from '../../src/jobs/ids.ts';
 import { isCandidate } from '../../src/jobs/placement.ts';
 import { hasUnits } from '../../src/jobs/shared-limit.ts';
-import { jobOfRun } from '../../src/scheduler/state/job-of-run.ts';
+import { jobOfRun } from '../../src/scheduler/state/applying.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type { ExecutionRow, NodeRow, OpenRow, RunRow, WaitRow } from '../../src/scheduler/state/rows.ts';
 import type { State } from '../../src/scheduler/state/state.ts';

@@ -8,7 +8,7 @@
 import type { Random } from '../../src/base/random.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import type { Intent } from '../../src/scheduler/state/intent.ts';
-import type { RestoredRow, RestoreStep } from '../../src/scheduler/state/restore-rows.ts';
+import type { RestoredRow, RestoreStep } from '../../src/scheduler/state/restored.ts';
 import { decodeRow } from '../../src/scheduler/state/row-bytes.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type { MetaRow } from '../../src/scheduler/state/rows.ts';

@@ -5,7 +5,7 @@
 import type { CodedError } from '../../base/errors.ts';
 import { jobsOfWorker, nameableExecutors, workFor } from '../../jobs/node-executors.ts';
 import type { JobResult, Submission } from '../../scheduler/state/intent.ts';
-import type { TokenLimits } from '../../scheduler/state/records.ts';
+import type { TokenLimits } from '../../scheduler/state/record-rows.ts';
 import { type Changes, isNothing, joinChanges, NOTHING_CHANGED } from '../../scheduler/storage/changes.ts';
 import type { Backend, Submitted } from '../backend/backend.ts';
 import type { ChangeListener } from '../backend/change-feed.ts';

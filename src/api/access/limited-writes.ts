@@ -11,7 +11,7 @@ import { secretsOfCaller, secretsOfJob } from '../../jobs/secrets/named-secrets.
 import { startsBy } from '../../jobs/starts-by.ts';
 import { readVariables } from '../../jobs/variables.ts';
 import type { Intent, JobResult, WantedJob } from '../../scheduler/state/intent.ts';
-import type { TokenLimits } from '../../scheduler/state/records.ts';
+import type { TokenLimits } from '../../scheduler/state/record-rows.ts';
 import type { JobView } from '../../scheduler/state/views.ts';
 import type { Backend } from '../backend/backend.ts';
 import type { JobMark } from '../backend/list-jobs.ts';

@@ -1,7 +1,7 @@
 /** Token scopes: decides which jobs, nodes, secrets and users a token covers. */
 import type { Job } from '../../jobs/job.ts';
 import { parseTags, type Tags, tagsOfNode } from '../../jobs/placement.ts';
-import type { TokenLimits } from '../../scheduler/state/records.ts';
+import type { TokenLimits } from '../../scheduler/state/record-rows.ts';
 import type { JobMark } from '../backend/list-jobs.ts';
 
 /** Matches the job's name, labels and node tags. */

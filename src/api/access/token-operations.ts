@@ -8,7 +8,7 @@ import type { Json } from '../../jobs/job.ts';
 import { readUntil } from '../../jobs/pause.ts';
 import { parseTags, tagValueFault } from '../../jobs/placement.ts';
 import type { Role } from '../../jobs/role.ts';
-import type { RecordChange, Records, TokenLimits } from '../../scheduler/state/records.ts';
+import type { RecordChange, Records, TokenLimits } from '../../scheduler/state/record-rows.ts';
 import { type Access, type Answer, type ApiContext, type Call, clockIn, warningHeader } from '../call.ts';
 import { parseJson, shorten, shortenValue } from '../json-text.ts';
 import { OPERATIONS, QUERY_EVERYWHERE } from '../operation-table.ts';

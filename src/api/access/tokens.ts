@@ -2,7 +2,7 @@
  * An in-memory cache of tokens by hash, so that requests need no disk read. It is loaded on first use and reloaded
  * after any record changes.
  */
-import type { RecordRow } from '../../scheduler/state/records.ts';
+import type { RecordRow } from '../../scheduler/state/record-rows.ts';
 import type { Backend } from '../backend/backend.ts';
 
 export type Token = RecordRow<'token'>;

@@ -3,9 +3,10 @@
 import { hashKey, partsOfRun } from '../../jobs/ids.ts';
 import { storedKey } from '../../jobs/repeat-key.ts';
 import { isBatch } from '../../scheduler/state/batches.ts';
+import type { RunKeyRow } from '../../scheduler/state/queue-rows.ts';
 import { keys, padded } from '../../scheduler/state/row-keys.ts';
 import type { NameRow, RunRow } from '../../scheduler/state/rows.ts';
-import { isKey, type RunKeyRow } from '../../scheduler/state/run-keys.ts';
+import { isKey } from '../../scheduler/state/run-keys.ts';
 import type { StatusRow } from '../../scheduler/state/status-row.ts';
 import type { DiskReader } from './disk-reader.ts';
 import type { RunPlace } from './run-place.ts';

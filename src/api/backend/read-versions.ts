@@ -1,8 +1,9 @@
 /** Reads the current and retained earlier versions of a job. */
 import { fullJob, type Job } from '../../jobs/job.ts';
+import type { Mark, VersionRow, VersionsRow } from '../../scheduler/state/audit-rows.ts';
 import { keys } from '../../scheduler/state/row-keys.ts';
 import type { JobRow, NameRow } from '../../scheduler/state/rows.ts';
-import { type Mark, madeBy, type VersionRow, type VersionsRow } from '../../scheduler/state/versions.ts';
+import { madeBy } from '../../scheduler/state/versions.ts';
 import type { DiskReader } from './disk-reader.ts';
 
 /** `index` is the log index that created the version, which clients use as its number. */

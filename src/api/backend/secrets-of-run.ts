@@ -3,7 +3,7 @@ import { partsOfRun } from '../../jobs/ids.ts';
 import { fullJob } from '../../jobs/job.ts';
 import { withRunChange } from '../../jobs/run.ts';
 import { secretNames } from '../../jobs/secrets/references.ts';
-import type { RecordRow } from '../../scheduler/state/records.ts';
+import type { RecordRow } from '../../scheduler/state/record-rows.ts';
 import { keys } from '../../scheduler/state/row-keys.ts';
 import type { JobRow, RunRow } from '../../scheduler/state/rows.ts';
 import type { DiskReader } from './disk-reader.ts';

@@ -9,7 +9,7 @@ import { parentsFirst } from '../../jobs/parents-first.ts';
 import { writeRate } from '../../jobs/rate.ts';
 import { calendarsOf } from '../../scheduler/state/calendars.ts';
 import { jobView, type RowSource } from '../../scheduler/state/reader.ts';
-import type { RecordRow } from '../../scheduler/state/records.ts';
+import type { RecordRow } from '../../scheduler/state/record-rows.ts';
 import { decodeRow } from '../../scheduler/state/row-bytes.ts';
 import { keys } from '../../scheduler/state/row-keys.ts';
 import type { JobRow, MetaRow, StateRow } from '../../scheduler/state/rows.ts';

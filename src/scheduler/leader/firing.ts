@@ -15,9 +15,8 @@ import { isScarce } from '../state/spare-room.ts';
 import type { State } from '../state/state.ts';
 import { delayMs, dueItems, undecided } from './chain.ts';
 import { HeldBack } from './held-back.ts';
-import { lackFor } from './lack.ts';
 import type { Picture } from './picture.ts';
-import type { Placed } from './roster.ts';
+import { lackFor, type Placed } from './roster.ts';
 import type { Schedules } from './schedules.ts';
 
 export interface FiringOptions {

@@ -19,18 +19,17 @@ import {
   withStarted,
   withTaken,
 } from '../../jobs/shared-limit.ts';
-import { jobRow } from '../state/applying.ts';
+import { changeOfRun, jobOfRun, jobRow } from '../state/applying.ts';
 import { lacksParents } from '../state/arrivals.ts';
 import { type AssignItem, COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX } from '../state/command.ts';
 import { isAtLevel } from '../state/feature-level.ts';
 import { holdOf, pausesNow } from '../state/held-runs.ts';
-import { changeOfRun, jobOfRun } from '../state/job-of-run.ts';
 import { isApart, placeWaited } from '../state/left-out.ts';
-import { RESTART_MS } from '../state/look-until.ts';
 import { isAnyRunning, mustStartAlone } from '../state/overlaps.ts';
 import { keys } from '../state/row-keys.ts';
 import type { RunRow, WaitRow } from '../state/rows.ts';
 import { isScarce } from '../state/spare-room.ts';
+import { RESTART_MS } from '../state/start-by.ts';
 import type { State } from '../state/state.ts';
 import type { PauseView } from '../state/views.ts';
 import type { Picture } from './picture.ts';

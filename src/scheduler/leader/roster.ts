@@ -5,6 +5,7 @@
 
 import type { Random } from '../../base/random.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
+import type { Job } from '../../jobs/job.ts';
 import { hasExecutor } from '../../jobs/node-executors.ts';
 import {
   isCandidate,
@@ -17,8 +18,11 @@ import {
 } from '../../jobs/placement.ts';
 import type { JobOfRun, Lack } from '../../jobs/run.ts';
 import { hasUnits, type SharedLimit, type Units, withBegun } from '../../jobs/shared-limit.ts';
+import { jobOfRun } from '../state/applying.ts';
 import type { Target } from '../state/command.ts';
+import { isAtLevel } from '../state/feature-level.ts';
 import type { NodeRow } from '../state/rows.ts';
+import type { State } from '../state/state.ts';
 
 /**
  * Implements `PlacementNode` directly: with thousands of nodes, building views for each run would cost more than the
@@ -330,4 +334,23 @@ export class Roster {
 
 function isMeant(row: NodeRow, { node }: JobOfRun): boolean {
   return node === undefined || row.name === node || row.node === node;
+}
+
+/** Returns the `lack` field for a command; empty below feature level 4. */
+export function lackFor(state: State, roster: Roster, job: Job | undefined): { readonly lack?: Lack } {
+  return job !== undefined && isAtLevel(state, 4) ? { lack: roster.lackFor(job, isAtLevel(state, 7)) } : {};
+}
+
+/** Batch form of `lackFor`: counts once per node selector, and only for as many selectors as one turn allows. */
+export function lacksOf(state: State, roster: Roster): (run: string) => { readonly lack?: Lack } {
+  const known = new Map<string, { readonly lack?: Lack }>();
+  return (run) => {
+    const job = jobOfRun(state, run);
+    const wanted = JSON.stringify([job?.tags, job?.executor, job?.node]);
+    const counted = known.get(wanted);
+    if (counted !== undefined || known.size >= roster.placementsPerTurn) return counted ?? {};
+    const lack = lackFor(state, roster, job);
+    known.set(wanted, lack);
+    return lack;
+  };
 }

@@ -7,19 +7,17 @@ import { wantedNodes } from '../../jobs/run.ts';
 import { hasUnits } from '../../jobs/shared-limit.ts';
 import { endRun, settleTarget, takeTurn } from './apply-ends.ts';
 import { endWait, knownWait, waitAgain } from './apply-runs.ts';
-import { type Applying, jobRow, patchRun, runRow } from './applying.ts';
+import { type Applying, jobOfRun, jobRow, patchRun, runRow } from './applying.ts';
 import { lacksParents } from './arrivals.ts';
 import { isAtLevel } from './feature-level.ts';
 import { holdOf, pausesNow } from './held-runs.ts';
-import { jobOfRun } from './job-of-run.ts';
-import { lookUntil } from './look-until.ts';
 import { wouldOverlap } from './overlaps.ts';
 import { RESTORED } from './restored.ts';
 import { keys } from './row-keys.ts';
 import type { ExecutionRow, JobRow, NodeRow, RunRow, WaitRow } from './rows.ts';
 import { isAnyBehind, passTurn } from './run-lines.ts';
 import { isScarce } from './spare-room.ts';
-import { LONG_WAIT_MS, retryUntilMs } from './start-by.ts';
+import { LONG_WAIT_MS, lookUntil, retryUntilMs } from './start-by.ts';
 import type { State } from './state.ts';
 
 /** Time allowed for assigning a target to a node that has just reconnected. */

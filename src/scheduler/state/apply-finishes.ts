@@ -12,13 +12,12 @@ import { type Applying, jobRow, patchStatus, runRow, statusRow } from './applyin
 import { isAtLevel } from './feature-level.ts';
 import { resolveFire } from './fires.ts';
 import { endOrphan } from './held-units.ts';
-import { lookUntil, RESTART_MS } from './look-until.ts';
 import { processOutput } from './process-output.ts';
 import { watchWait } from './promises.ts';
 import { RESTORED } from './restored.ts';
 import { keys } from './row-keys.ts';
 import type { ExecutionRow, JobRow, RunRow } from './rows.ts';
-import { retryUntilMs } from './start-by.ts';
+import { lookUntil, RESTART_MS, retryUntilMs } from './start-by.ts';
 import type { State } from './state.ts';
 import { ledgerTimeOf } from './triggers.ts';
 

@@ -1,6 +1,7 @@
 import type { Signed } from '../../jobs/caller.ts';
-import { partsOfRun, uidKey } from '../../jobs/ids.ts';
+import { causeOfRun, partsOfRun, uidKey } from '../../jobs/ids.ts';
 import type { Job } from '../../jobs/job.ts';
+import { isAskedFor, type JobOfRun, type RunChange } from '../../jobs/run.ts';
 import { startsBy } from '../../jobs/starts-by.ts';
 import type { Command } from './command.ts';
 import type { StateEvent } from './event.ts';
@@ -104,4 +105,18 @@ export interface Applied {
 export function refused(code: Refusal['code'], message: string): Applied {
   const refusal = { type: 'refused', code, message } as const;
   return { result: refusal, answer: refusal };
+}
+
+/** Returns undefined if the job was deleted. */
+export function jobOfRun(state: State, run: string): JobOfRun | undefined {
+  const [uid] = partsOfRun(run);
+  const job = jobRow(state, uid)?.job;
+  const change = job === undefined ? undefined : changeOfRun(state, run);
+  return job === undefined || change === undefined ? job : { ...job, ...change };
+}
+
+/** Returns the run's overrides, if any. Skips the row lookup for scheduled runs, of which thousands may be waiting. */
+export function changeOfRun(state: State, run: string): RunChange | undefined {
+  if (!isAskedFor(causeOfRun(run))) return undefined;
+  return state.get<RunRow>(keys.run(...partsOfRun(run)))?.change;
 }

@@ -4,21 +4,12 @@
  * from the same day.
  */
 import type { Job } from '../../jobs/job.ts';
-import type { RunState } from '../../jobs/run.ts';
 import { fits, startsBy } from '../../jobs/starts-by.ts';
 import { type Applying, patchStatus, statusRow } from './applying.ts';
 import type { RowSource } from './reader.ts';
 import { keys } from './row-keys.ts';
 import type { JobRow, RunRow } from './rows.ts';
-import { NEW_STATUS, type StatusRow } from './status-row.ts';
-
-/** A parent's latest run that ended with the required outcome. */
-export interface Arrival {
-  readonly job: string;
-  readonly run: string;
-  readonly state: RunState;
-  readonly atMs: number;
-}
+import { type Arrival, NEW_STATUS, type StatusRow } from './status-row.ts';
 
 /** Records a parent's ended run. Returns the parent runs that start the job now, or null if it does not start. */
 export function arrive(applying: Applying, { uid, job }: JobRow, arrival: Arrival): readonly Arrival[] | null {

@@ -1,6 +1,7 @@
 /** Row types of the audit log. */
 import type { Signed } from '../../jobs/caller.ts';
 import type { Json } from '../../jobs/field-kinds.ts';
+import type { ShortJob } from '../../jobs/job.ts';
 
 /**
  * Maximum rows per list; `keepAuditMs` may drop them sooner. The lists are separate so that frequent runs cannot push
@@ -61,4 +62,26 @@ export interface Note extends Signed {
   readonly isRefused?: true;
   /** Number of refusals that this note summarises. */
   readonly count?: number;
+}
+
+/** The entry that made a change, and its author. */
+export interface Mark extends Signed {
+  readonly index: number;
+  /** Logged time. */
+  readonly atMs: number;
+}
+
+/** `version/<name>/<n>`: an earlier definition of a job. */
+export interface VersionRow extends Mark {
+  readonly type: 'version';
+  readonly job: ShortJob;
+  /** Set if this version ended with the job's deletion. */
+  readonly deleted?: Mark;
+}
+
+/** `versions/<name>`: retained versions are numbered from `first` to `next` (exclusive). */
+export interface VersionsRow {
+  readonly type: 'versions';
+  readonly first: number;
+  readonly next: number;
 }

@@ -8,7 +8,7 @@ import { jobNamed, statusRow } from './applying.ts';
 import type { AuditRow, Standing } from './audit-rows.ts';
 import type { ClientCommand } from './command.ts';
 import type { PauseChange, Result } from './intent.ts';
-import type { RecordKind, RecordRow } from './records.ts';
+import type { RecordKind, RecordRow } from './record-rows.ts';
 import { keys } from './row-keys.ts';
 import type { JobRow, NodeRow } from './rows.ts';
 import type { State } from './state.ts';

@@ -1,26 +1,9 @@
 /** Batches: tracks the runs that one request enqueued, and how many of them have ended. */
 import type { Applying } from './applying.ts';
 import { addLater, removeLater } from './later.ts';
+import type { BatchRow } from './queue-rows.ts';
 import { keys } from './row-keys.ts';
 import type { JobRow, RunRow } from './rows.ts';
-
-/** `batch/<id>`. */
-export interface BatchRow {
-  readonly type: 'batch';
-  readonly job: string;
-  readonly createdMs: number;
-  /** Runs created so far. */
-  readonly runs: number;
-  readonly succeeded: number;
-  /** Failed on at least one node. */
-  readonly failed: number;
-  readonly cancelled: number;
-  readonly missed: number;
-  /** All parts of the request have been applied. */
-  readonly isWhole: boolean;
-  /** Null while runs are outstanding. */
-  readonly endedMs: number | null;
-}
 
 /** Retention of an ended batch. */
 const KEPT_MS = 7 * 86_400_000;

@@ -5,21 +5,10 @@
 import type { Job } from '../../jobs/job.ts';
 import type { Exceptions } from '../../jobs/reading.ts';
 import type { RowSource } from './reader.ts';
-import type { RecordRow } from './records.ts';
+import type { CalendarRecord, RecordRow } from './record-rows.ts';
 import { keys } from './row-keys.ts';
 import type { MetaRow } from './rows.ts';
 import type { State } from './state.ts';
-
-interface Version {
-  readonly closed: readonly string[];
-  /** See `nextChange`. Absent in commands. */
-  readonly version?: number;
-}
-
-export interface CalendarRecord extends Version {
-  /** Earlier versions, newest first. */
-  readonly earlier?: readonly Version[];
-}
 
 /** Lookups of a dropped version fall back to the oldest one kept. */
 const EARLIER_MAX = 10;

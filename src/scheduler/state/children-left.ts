@@ -6,26 +6,12 @@
  */
 import { isOneAtATime } from '../../jobs/job.ts';
 import { type Applying, statusRow } from './applying.ts';
-import type { Arrival } from './arrivals.ts';
 import { isAtLevel } from './feature-level.ts';
+import type { TriggerCounts, TriggerRow } from './queue-rows.ts';
 import { keys } from './row-keys.ts';
 import type { JobRow } from './rows.ts';
 import type { State } from './state.ts';
-
-/** `trigger/<n>`: children still to be started after a run. Since feature level 9. */
-export interface TriggerRow {
-  readonly type: 'trigger';
-  /** The parent's run. */
-  readonly ended: Arrival;
-  /** Job uids. */
-  readonly children: readonly string[];
-}
-
-/** Stored in the meta row. */
-export interface TriggerCounts {
-  readonly first: number;
-  readonly next: number;
-}
+import type { Arrival } from './status-row.ts';
 
 const STARTED_PER_ENTRY = 50;
 

@@ -6,9 +6,8 @@ import type { Job } from '../../jobs/job.ts';
 import { startsBy } from '../../jobs/starts-by.ts';
 import { type Applying, jobRow, patchStatus, statusRow } from './applying.ts';
 import { isAtLevel } from './feature-level.ts';
-import type { OrphansRow } from './gone-rows.ts';
 import { keys } from './row-keys.ts';
-import type { JobRow, NameRow } from './rows.ts';
+import type { JobRow, NameRow, OrphansRow } from './rows.ts';
 import type { State } from './state.ts';
 import { NEW_STATUS } from './status-row.ts';
 

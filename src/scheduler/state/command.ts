@@ -14,10 +14,9 @@ import type { Undelivered } from '../../messages/message.ts';
 import type { Wish } from '../../messages/wishes.ts';
 import type { Note } from './audit-rows.ts';
 import { checkVersion } from './feature-level.ts';
-import type { Expecting, ManyRuns, PauseChange, RequestKey } from './intent.ts';
-import type { EarlierResults } from './job-results.ts';
-import type { RecordChange } from './records.ts';
-import type { RestoreStep } from './restore-rows.ts';
+import type { EarlierResults, Expecting, ManyRuns, PauseChange, RequestKey } from './intent.ts';
+import type { RecordChange } from './record-rows.ts';
+import type { RestoreStep } from './restored.ts';
 import type { ClusterSettings } from './settings.ts';
 import type { ClusterShortage } from './shortage.ts';
 

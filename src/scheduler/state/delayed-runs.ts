@@ -7,8 +7,7 @@ import { type Applying, linkedRun, patchRun, patchStatus, statusRow } from './ap
 import { addLater, removeLater } from './later.ts';
 import { forgetAside, listAside } from './requests.ts';
 import { keys } from './row-keys.ts';
-import type { RunRow } from './rows.ts';
-import { NEVER_MS } from './start-by.ts';
+import { NEVER_MS, type RunRow } from './rows.ts';
 
 /** Moves a delayed run to its job's active runs. The caller creates its wait. */
 export function endDelay(applying: Applying, before: RunRow): RunRow {

@@ -11,10 +11,9 @@ import { isAtLevel } from './feature-level.ts';
 import { contain, containUnlessSuspended } from './quarantine.ts';
 import { RESTORED } from './restored.ts';
 import { keys } from './row-keys.ts';
-import type { RunRow } from './rows.ts';
+import { NEVER_MS, type RunRow } from './rows.ts';
 import { endTime, isKey } from './run-keys.ts';
 import { enterLine } from './run-lines.ts';
-import { NEVER_MS } from './start-by.ts';
 
 /**
  * A blocked run is rechecked after this delay or a tenth of its age, whichever is longer, since each check costs an

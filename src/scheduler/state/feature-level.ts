@@ -57,3 +57,6 @@ export function checkVersion(what: string, version: number, known: number): void
     `the directory holds a ${what} of version ${version}, of a build before the first release: ${remedy}`,
   );
 }
+
+/** A row's JSON form. */
+export type WrittenRow = readonly [version: number, row: object];

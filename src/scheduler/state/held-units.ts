@@ -8,9 +8,8 @@ import type { Finish } from '../../jobs/execution.ts';
 import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
 import { giveBack } from './apply-limits.ts';
 import { isAtLevel } from './feature-level.ts';
-import type { HeldRow } from './gone-rows.ts';
 import { keys } from './row-keys.ts';
-import type { ExecutionRow, RunRow } from './rows.ts';
+import type { ExecutionRow, HeldRow, RunRow } from './rows.ts';
 import type { State } from './state.ts';
 
 /** Releases the units of a purged active run, or keeps them in a row while `attempts` are still running. */

@@ -5,15 +5,14 @@
  */
 import type { ErrorCode } from '../../base/errors.ts';
 import type { Signed } from '../../jobs/caller.ts';
-import type { ShortJob } from '../../jobs/job.ts';
+import type { JobStatus, ShortJob } from '../../jobs/job.ts';
 import type { Label, Pause, SharedPause } from '../../jobs/pause.ts';
 import type { RunChange } from '../../jobs/run.ts';
 import type { RunTerms } from '../../jobs/run-terms.ts';
 import type { LimitChange, SharedLimit } from '../../jobs/shared-limit.ts';
 import type { Note } from './audit-rows.ts';
-import type { EarlierResults } from './job-results.ts';
-import type { RecordChange } from './records.ts';
-import type { RestoreProgress, RestoreStep } from './restore-rows.ts';
+import type { RecordChange } from './record-rows.ts';
+import type { RestoreProgress, RestoreStep } from './restored.ts';
 import type { ClusterSettings } from './settings.ts';
 import type { ExecutionView, JobView, RunView } from './views.ts';
 
@@ -189,4 +188,14 @@ export interface FinishedRun {
   readonly executions: readonly ExecutionView[];
   /** The job including this run's result, or null if it was deleted. */
   readonly job: JobView | null;
+}
+
+/** A job's results in another scheduler. */
+export interface EarlierResults {
+  readonly name: string;
+  readonly successCount: number;
+  readonly errorCount: number;
+  readonly lastSuccessMs: number | null;
+  readonly lastErrorMs: number | null;
+  readonly status: JobStatus;
 }

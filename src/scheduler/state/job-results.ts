@@ -1,23 +1,11 @@
 /** Imports a job's counters and last results from another scheduler, or resets them. */
 import { noSuch } from '../../base/errors.ts';
-import type { JobStatus } from '../../jobs/job.ts';
 import { type Applied, type Applying, jobRow, patchStatus, refused, statusRow } from './applying.ts';
-import type { PurgeRow } from './gone-rows.ts';
-import type { JobResult } from './intent.ts';
+import type { EarlierResults, JobResult } from './intent.ts';
 import { jobView } from './reader.ts';
 import { purge } from './remove-job.ts';
 import { keys } from './row-keys.ts';
-import type { NameRow } from './rows.ts';
-
-/** A job's results in another scheduler. */
-export interface EarlierResults {
-  readonly name: string;
-  readonly successCount: number;
-  readonly errorCount: number;
-  readonly lastSuccessMs: number | null;
-  readonly lastErrorMs: number | null;
-  readonly status: JobStatus;
-}
+import type { NameRow, PurgeRow } from './rows.ts';
 
 /** Keeps the higher count and the later time, so that the import is idempotent. */
 export function noteResults(applying: Applying, results: readonly EarlierResults[]): Applied {

@@ -7,11 +7,6 @@
 import type { Applying } from './applying.ts';
 import { keys } from './row-keys.ts';
 
-/** `later/<ms>/<id>`, where the id is that of a run, a run key or a batch. */
-export interface LaterRow {
-  readonly type: 'later';
-}
-
 /** Cluster-wide limit. */
 export const LATER_MAX = 2_000_000;
 

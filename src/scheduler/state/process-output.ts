@@ -2,20 +2,12 @@
  * Queues each execution's output for its job's processors, like a notification. Jobs saved below feature level 7 are
  * excluded.
  */
-import type { Job } from '../../jobs/job.ts';
 import type { Applying } from './applying.ts';
-import { isAtLevel } from './feature-level.ts';
 import { putMessage } from './message-queue.ts';
 import type { Output } from './message-rows.ts';
 import { executionView } from './reader.ts';
 import type { ExecutionRow, JobRow, RunRow } from './rows.ts';
-import type { State } from './state.ts';
 import { toldJob } from './told.ts';
-
-/** Returns the `isProcessed` flag for a job being saved. */
-export function processedFrom(state: State, { processors }: Job): Pick<JobRow, 'isProcessed'> {
-  return processors !== null && isAtLevel(state, 7) ? { isProcessed: true } : {};
-}
 
 /** `key` is the row key of a finished execution. */
 export function processOutput(applying: Applying, row: JobRow, run: RunRow, key: string): void {

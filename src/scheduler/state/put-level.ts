@@ -5,7 +5,6 @@
 import type { Job } from '../../jobs/job.ts';
 import { mentionsSecrets } from '../../jobs/secrets/references.ts';
 import { isAtLevel } from './feature-level.ts';
-import { processedFrom } from './process-output.ts';
 import type { JobRow } from './rows.ts';
 import type { State } from './state.ts';
 
@@ -19,4 +18,9 @@ export function putLevel(state: State, job: Job): PutLevel {
 /** `parts` are the job's or run's fields that may refer to secrets. */
 export function secretsFrom(state: State, ...parts: readonly unknown[]): Pick<JobRow, 'readsSecrets'> {
   return isAtLevel(state, 8) && mentionsSecrets(parts) ? { readsSecrets: true } : {};
+}
+
+/** Returns the `isProcessed` flag for a job being saved. */
+export function processedFrom(state: State, { processors }: Job): Pick<JobRow, 'isProcessed'> {
+  return processors !== null && isAtLevel(state, 7) ? { isProcessed: true } : {};
 }

@@ -5,8 +5,16 @@ import { type Pause, pausesOf, type SharedPause } from '../../jobs/pause.ts';
 import { startsBy } from '../../jobs/starts-by.ts';
 import type { FinishedRun } from './intent.ts';
 import { keys } from './row-keys.ts';
-import type { ExecutionRow, FinishedRow, FireRow, JobRow, NameRow, RunRow, StateRow } from './rows.ts';
-import { NEVER_MS } from './start-by.ts';
+import {
+  type ExecutionRow,
+  type FinishedRow,
+  type FireRow,
+  type JobRow,
+  type NameRow,
+  NEVER_MS,
+  type RunRow,
+  type StateRow,
+} from './rows.ts';
 import type { StatusRow } from './status-row.ts';
 import type { ExecutionView, JobView, MissView, PauseView, RunView } from './views.ts';
 

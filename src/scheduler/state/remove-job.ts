@@ -12,12 +12,11 @@ import { takeChecks } from './checks.ts';
 import { detachFromParent, leaveChildren } from './children.ts';
 import { dropDelayed } from './delayed-runs.ts';
 import { isAtLevel } from './feature-level.ts';
-import type { PurgeRow } from './gone-rows.ts';
 import { leaveUnits } from './held-units.ts';
 import { attemptsOfTarget, isLarge, LOOKED_AT_MAX } from './large-run.ts';
 import { contain, endQuarantine } from './quarantine.ts';
 import { keys } from './row-keys.ts';
-import type { ExecutionRow, FinishedRow, FireRow, JobRow, RunRow } from './rows.ts';
+import type { ExecutionRow, FinishedRow, FireRow, JobRow, PurgeRow, RunRow } from './rows.ts';
 import { freeKey } from './run-keys.ts';
 import { dropLine } from './run-lines.ts';
 

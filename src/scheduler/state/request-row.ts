@@ -1,6 +1,6 @@
 /** The stored response that makes a repeated request idempotent. */
 import type { JobChange, Refusal } from './intent.ts';
-import type { RestoreProgress } from './restore-rows.ts';
+import type { RestoreProgress } from './restored.ts';
 import type { JobView } from './views.ts';
 
 /** One job of a `put-jobs` response. */

@@ -13,28 +13,12 @@ import { AUDIT_LISTS } from './audit-rows.ts';
 import { nextChange } from './calendars.ts';
 import { isAtLevel } from './feature-level.ts';
 import { INDEX_GAP, idIndex, presentOffset } from './id-index.ts';
-import type { RecordRow } from './records.ts';
-import { isPartial, type Restoring, WHY_PARTIAL } from './restored.ts';
-import { readRow, type WrittenRow } from './row-bytes.ts';
+import type { RecordRow } from './record-rows.ts';
+import { isPartial, type RestoredRow, type RestoreStep, type Restoring, WHY_PARTIAL } from './restored.ts';
+import { readRow } from './row-bytes.ts';
 import { keys } from './row-keys.ts';
 import type { MetaRow, NodeRow, StateRow } from './rows.ts';
 import type { State } from './state.ts';
-
-/** `backup` is the same for all steps of one restore. */
-export type RestoreStep = { readonly backup: string } & (
-  | { readonly step: 'begin'; readonly level: number; readonly version: string }
-  | { readonly step: 'rows'; readonly rows: readonly RestoredRow[] }
-  | { readonly step: 'end' }
-);
-
-export type RestoredRow = readonly [key: string, row: WrittenRow];
-
-/** `after` is the key of the last row received. */
-export interface RestoreProgress {
-  readonly after: string;
-  readonly rows: number;
-  readonly isDone: boolean;
-}
 
 /**
  * Row types that a restore copies. Nodes and responses belong to the old cluster, and its notifications have been sent

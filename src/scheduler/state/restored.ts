@@ -1,5 +1,7 @@
 /** The meta row's record of a restore. */
 
+import type { WrittenRow } from './feature-level.ts';
+
 /** A restore in progress. */
 export interface Restoring {
   /** The backup file's checksum, or the id that `carillon cluster recover` gave the state. */
@@ -27,3 +29,19 @@ export interface Restored {
 
 /** The reason given to attempts and waits that a restore ends. */
 export const RESTORED = 'restored';
+
+/** `backup` is the same for all steps of one restore. */
+export type RestoreStep = { readonly backup: string } & (
+  | { readonly step: 'begin'; readonly level: number; readonly version: string }
+  | { readonly step: 'rows'; readonly rows: readonly RestoredRow[] }
+  | { readonly step: 'end' }
+);
+
+export type RestoredRow = readonly [key: string, row: WrittenRow];
+
+/** `after` is the key of the last row received. */
+export interface RestoreProgress {
+  readonly after: string;
+  readonly rows: number;
+  readonly isDone: boolean;
+}

@@ -1,7 +1,7 @@
 /** Encodes rows as JSON with a format version. */
 import { withDefaults, withoutDefaults } from '../../base/defaults.ts';
 import { fullJob, shortJob } from '../../jobs/job.ts';
-import { checkVersion } from './feature-level.ts';
+import { checkVersion, type WrittenRow } from './feature-level.ts';
 import type { StateRow } from './rows.ts';
 import { NEW_STATUS, type StatusRow } from './status-row.ts';
 
@@ -20,9 +20,6 @@ function shortRow(row: StateRow): object {
 export function decodeRow<Row extends StateRow>(bytes: Uint8Array): Row {
   return readRow<Row>(JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8')));
 }
-
-/** A row's JSON form. */
-export type WrittenRow = readonly [version: number, row: object];
 
 export function readRow<Row extends StateRow>([version, written]: WrittenRow): Row {
   const row = written as Row;

@@ -1,7 +1,7 @@
 /** The keys of all rows. Range scans rely on their lexicographic order. */
 import { uidFromKey, uidKey } from '../../jobs/ids.ts';
 import type { AuditList } from './audit-rows.ts';
-import type { RecordKind } from './records.ts';
+import type { RecordKind } from './record-rows.ts';
 
 export const keys = {
   meta: 'meta',

@@ -14,23 +14,16 @@ import type { Reading } from '../../jobs/reading.ts';
 import type { Cause, Lack, LeftOut, RunChange, RunState } from '../../jobs/run.ts';
 import type { SharedLimit, Units } from '../../jobs/shared-limit.ts';
 import type { Wish } from '../../messages/wishes.ts';
-import type { Arrival } from './arrivals.ts';
-import type { AuditCounts, AuditRow } from './audit-rows.ts';
-import type { BatchRow } from './batches.ts';
-import type { TriggerCounts, TriggerRow } from './children-left.ts';
+import type { AuditCounts, AuditRow, Mark, VersionRow, VersionsRow } from './audit-rows.ts';
 import type { ClusterLevel } from './feature-level.ts';
-import type { HeldRow, OrphansRow, PurgeRow } from './gone-rows.ts';
-import type { LaterRow } from './later.ts';
 import type { CheckRow, MessageCounts, MessageRow } from './message-rows.ts';
-import type { RecordCounts, RecordRow } from './records.ts';
+import type { BatchRow, LaterRow, LineRow, RunKeyRow, TriggerCounts, TriggerRow } from './queue-rows.ts';
+import type { RecordCounts, RecordRow } from './record-rows.ts';
 import type { RequestRow } from './request-row.ts';
 import type { Restored, Restoring } from './restored.ts';
-import type { RunKeyRow } from './run-keys.ts';
-import type { LineRow } from './run-lines.ts';
 import type { ClusterSettings } from './settings.ts';
 import type { ClusterShortage } from './shortage.ts';
-import type { StatusRow } from './status-row.ts';
-import type { Mark, VersionRow, VersionsRow } from './versions.ts';
+import type { Arrival, StatusRow } from './status-row.ts';
 
 export interface MetaRow extends ClusterLevel {
   readonly type: 'meta';
@@ -245,7 +238,7 @@ export interface WaitRow {
   /** Start of the wait in logged time; for a retry, the end of its backoff. 0 below feature level 3. */
   readonly fromMs: number;
   readonly untilMs: number;
-  /** The deadline, if `untilMs` is only the time of a recheck (`look-until.ts`). Since feature level 9. */
+  /** The deadline, if `untilMs` is only the time of a recheck (`start-by.ts`). Since feature level 9. */
   readonly endMs?: number;
   /** A pause outlasted the deadline, so the run gets a new one after the pause. Since feature level 9. */
   readonly wasHeld?: true;
@@ -367,3 +360,35 @@ export type StateRow =
   | AuditRow
   | VersionsRow
   | VersionRow;
+
+/** 9999-12-31, which every build can read and write. */
+export const NEVER_MS = 253_402_214_400_000;
+
+/** `purge/<uid>`: the lists of a job that still have rows to remove. */
+export interface PurgeRow {
+  readonly type: 'purge';
+  readonly openHead: string | null;
+  /** Absent if there are no delayed runs. */
+  readonly delayedHead?: string;
+  readonly finishedFirst: number;
+  readonly finishedNext: number;
+  /** Absent if there are no retained failures. */
+  readonly failedFirst?: number;
+  readonly failedNext?: number;
+  readonly fireHead: number | null;
+  readonly generation: number;
+}
+
+/** `held/<run>`: shared-limit units still held by a deleted job's running attempts. Since feature level 7. */
+export interface HeldRow {
+  readonly type: 'held';
+  readonly units: Units;
+  /** Number of attempts still running. */
+  readonly attempts: number;
+}
+
+/** `orphans/<escaped name>`: uids of jobs whose parent of that name does not exist. */
+export interface OrphansRow {
+  readonly type: 'orphans';
+  readonly children: readonly string[];
+}

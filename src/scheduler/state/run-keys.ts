@@ -6,20 +6,11 @@ import { hashKey, partsOfRun } from '../../jobs/ids.ts';
 import { isFinished } from '../../jobs/run.ts';
 import type { Applying } from './applying.ts';
 import { addLater, removeLater } from './later.ts';
+import type { RunKeyRow } from './queue-rows.ts';
 import { runView } from './reader.ts';
 import { keys } from './row-keys.ts';
 import type { RunRow } from './rows.ts';
 import type { RunView } from './views.ts';
-
-/** `key/<uid>/<hash of the key>`: the run that holds the key, as `<cause><key>`. */
-export interface RunKeyRow {
-  readonly type: 'key';
-  readonly run: string;
-  /** The key is reserved at least until this time, which has a timer in `later/…`. Absent: until the run ends. */
-  readonly untilMs?: number;
-  /** The run's final view, since retention may drop its row. */
-  readonly ended?: RunView;
-}
 
 /** In `later/…`, a key's id looks like a run id with this letter as its cause. */
 const LETTER = 'k';

@@ -9,20 +9,10 @@ import { hashKey, partsOfRun } from '../../jobs/ids.ts';
 import { type Job, standsInLine } from '../../jobs/job.ts';
 import { isAskedFor } from '../../jobs/run.ts';
 import type { Applying } from './applying.ts';
+import type { LineRow } from './queue-rows.ts';
 import { keys } from './row-keys.ts';
 import type { RunRow } from './rows.ts';
 import type { State } from './state.ts';
-
-/** `line/<uid>/<hash of the key>`. Runs are given as `<cause><key>`. */
-export interface LineRow {
-  readonly type: 'line';
-  readonly turn: string;
-  /** Absent if no run is waiting. */
-  readonly first?: string;
-  readonly last?: string;
-  /** The waiting scheduled or child run. Further ones are skipped. */
-  readonly due?: string;
-}
 
 /**
  * When the head is stuck, at least this many runs behind it are examined, and more while the entry's total is below the

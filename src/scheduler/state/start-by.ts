@@ -4,14 +4,13 @@
  */
 import { CATCH_UP_WINDOW_MS } from '../../jobs/catch-up.ts';
 import { isOneAtATime, type Job } from '../../jobs/job.ts';
+import { isOnAll } from '../../jobs/placement.ts';
 import { CAUSE } from '../../jobs/run.ts';
 import { START_WITHIN_MS_MIN } from '../../jobs/run-fields.ts';
-import { type Applying, statusRow } from './applying.ts';
+import { type Applying, jobOfRun, runRow, statusRow } from './applying.ts';
 import { isAtLevel } from './feature-level.ts';
-import type { JobRow, RunRow } from './rows.ts';
+import { type JobRow, NEVER_MS, type RunRow, type WaitRow } from './rows.ts';
 
-/** 9999-12-31, which every build can read and write. */
-export const NEVER_MS = 253_402_214_400_000;
 /**
  * A wait becomes long after this time (`long-waits.ts`) and is notified. Below feature level 9 the run was missed
  * instead.
@@ -61,4 +60,29 @@ export function retryUntilMs(
 
 function startWithinMs({ startWithinMs }: Pick<Job, 'startWithinMs'>): number {
   return Math.max(startWithinMs ?? LONG_WAIT_MS, START_WITHIN_MS_MIN);
+}
+
+/** Time allowed for a node's upgrade or reboot. */
+export const RESTART_MS = 120_000;
+
+export function lookUntil(
+  applying: Applying,
+  wait: Pick<WaitRow, 'run' | 'ordinal'>,
+  endMs: number,
+): Pick<WaitRow, 'untilMs' | 'endMs'> {
+  const lookMs = applying.loggedMs + RESTART_MS;
+  const mayBeStuck =
+    isAtLevel(applying.state, 9) && lookMs < endMs && (isPart(applying, wait) || isInLine(applying, wait));
+  return mayBeStuck ? { untilMs: lookMs, endMs } : { untilMs: endMs };
+}
+
+/** Whether the wait is one target of an all-nodes run, which would never end if that node stayed away. */
+function isPart({ state }: Applying, { run, ordinal }: Pick<WaitRow, 'run' | 'ordinal'>): boolean {
+  const job = ordinal === null ? undefined : jobOfRun(state, run);
+  return job !== undefined && isOnAll(job, state.meta.settings.defaultTargets);
+}
+
+/** Whether the run is in a serial queue, where later runs may need other nodes. */
+function isInLine({ state }: Applying, { run, ordinal }: Pick<WaitRow, 'run' | 'ordinal'>): boolean {
+  return ordinal === null && runRow(state, run).line !== undefined;
 }

@@ -2,7 +2,7 @@
 import type { Signed } from '../../jobs/caller.ts';
 import type { JobStatus } from '../../jobs/job.ts';
 import type { Pause } from '../../jobs/pause.ts';
-import type { Arrival } from './arrivals.ts';
+import type { RunState } from '../../jobs/run.ts';
 import type { Told } from './message-rows.ts';
 
 /** `status/<uid>`: changes with every fire and every ended run. */
@@ -114,3 +114,11 @@ export const NEW_STATUS: StatusRow = {
   delayedHead: null,
   quarantine: null,
 };
+
+/** A parent's latest run that ended with the required outcome. */
+export interface Arrival {
+  readonly job: string;
+  readonly run: string;
+  readonly state: RunState;
+  readonly atMs: number;
+}

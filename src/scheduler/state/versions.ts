@@ -5,35 +5,13 @@
  *   version/<name>/<n>   first ─── next ◄── the replaced definition        job/<uid>   the current version
  */
 import { isSameJson } from '../../base/same-json.ts';
-import type { Signed } from '../../jobs/caller.ts';
-import { type Job, type ShortJob, shortJob } from '../../jobs/job.ts';
+import { type Job, shortJob } from '../../jobs/job.ts';
 import type { Applying } from './applying.ts';
+import type { Mark, VersionRow, VersionsRow } from './audit-rows.ts';
 import { isAtLevel } from './feature-level.ts';
 import { keys } from './row-keys.ts';
 import type { JobRow } from './rows.ts';
 import type { State } from './state.ts';
-
-/** The entry that made a change, and its author. */
-export interface Mark extends Signed {
-  readonly index: number;
-  /** Logged time. */
-  readonly atMs: number;
-}
-
-/** `version/<name>/<n>`: an earlier definition of a job. */
-export interface VersionRow extends Mark {
-  readonly type: 'version';
-  readonly job: ShortJob;
-  /** Set if this version ended with the job's deletion. */
-  readonly deleted?: Mark;
-}
-
-/** `versions/<name>`: retained versions are numbered from `first` to `next` (exclusive). */
-export interface VersionsRow {
-  readonly type: 'versions';
-  readonly first: number;
-  readonly next: number;
-}
 
 /** Earlier versions kept per job. */
 const VERSIONS_MAX = 50;

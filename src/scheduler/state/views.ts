@@ -7,8 +7,7 @@ import type { Job, JobStatus } from '../../jobs/job.ts';
 import type { Label, Pause } from '../../jobs/pause.ts';
 import type { Cause, Lack, LeftOut, RunChange, RunState } from '../../jobs/run.ts';
 import type { Units } from '../../jobs/shared-limit.ts';
-import type { Arrival } from './arrivals.ts';
-import type { Quarantine, Taken } from './status-row.ts';
+import type { Arrival, Quarantine, Taken } from './status-row.ts';
 
 /** `by`: who changed the job last. */
 export interface JobView extends Signed {

@@ -1,0 +1,63 @@
+/** Row types for queued work: batches, timers, run keys, serial queues and deferred children. */
+
+import type { Arrival } from './status-row.ts';
+import type { RunView } from './views.ts';
+
+/** `batch/<id>`. */
+export interface BatchRow {
+  readonly type: 'batch';
+  readonly job: string;
+  readonly createdMs: number;
+  /** Runs created so far. */
+  readonly runs: number;
+  readonly succeeded: number;
+  /** Failed on at least one node. */
+  readonly failed: number;
+  readonly cancelled: number;
+  readonly missed: number;
+  /** All parts of the request have been applied. */
+  readonly isWhole: boolean;
+  /** Null while runs are outstanding. */
+  readonly endedMs: number | null;
+}
+
+/** `later/<ms>/<id>`, where the id is that of a run, a run key or a batch. */
+export interface LaterRow {
+  readonly type: 'later';
+}
+
+/** `key/<uid>/<hash of the key>`: the run that holds the key, as `<cause><key>`. */
+export interface RunKeyRow {
+  readonly type: 'key';
+  readonly run: string;
+  /** The key is reserved at least until this time, which has a timer in `later/…`. Absent: until the run ends. */
+  readonly untilMs?: number;
+  /** The run's final view, since retention may drop its row. */
+  readonly ended?: RunView;
+}
+
+/** `line/<uid>/<hash of the key>`. Runs are given as `<cause><key>`. */
+export interface LineRow {
+  readonly type: 'line';
+  readonly turn: string;
+  /** Absent if no run is waiting. */
+  readonly first?: string;
+  readonly last?: string;
+  /** The waiting scheduled or child run. Further ones are skipped. */
+  readonly due?: string;
+}
+
+/** `trigger/<n>`: children still to be started after a run. Since feature level 9. */
+export interface TriggerRow {
+  readonly type: 'trigger';
+  /** The parent's run. */
+  readonly ended: Arrival;
+  /** Job uids. */
+  readonly children: readonly string[];
+}
+
+/** Stored in the meta row. */
+export interface TriggerCounts {
+  readonly first: number;
+  readonly next: number;
+}
