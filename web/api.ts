@@ -94,7 +94,7 @@ async function send(path: string, { method = 'GET', body, signal, headers }: Req
   });
   if (response.ok) return response;
   const problem = (await response.json().catch(() => ({}))) as Partial<Problem>;
-  throw new Refusal(response.status, problem.detail ?? `the server answered ${response.status}`, problem);
+  throw new Refusal(response.status, problem.detail ?? `the server returned status ${response.status}`, problem);
 }
 
 export const part = encodeURIComponent;

@@ -211,7 +211,7 @@ export function useOrders<Body = unknown>(mutationKey: readonly string[] = []) {
       }
       const [first] = refusals;
       if (first === undefined) return replies;
-      throw new Refusal(first.status, `${refusals.length} of ${orders.length} were refused: ${first.message}`);
+      throw new Refusal(first.status, `${refusals.length} of ${orders.length} requests failed: ${first.message}`);
     },
     onSettled: () => client.invalidateQueries(),
   });

@@ -12,9 +12,9 @@ export function readDraft(text: string): Draft {
   try {
     const document = parseExactly(text);
     if (isDocument(document)) return { type: 'document', document };
-    return { type: 'broken', why: 'A job is a JSON object: { "name": … }' };
+    return { type: 'broken', why: 'A job must be a JSON object: { "name": … }' };
   } catch (error) {
-    return { type: 'broken', why: `This is no JSON yet: ${error instanceof Error ? error.message : ''}` };
+    return { type: 'broken', why: `Invalid JSON: ${error instanceof Error ? error.message : ''}` };
   }
 }
 

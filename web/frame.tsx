@@ -29,8 +29,8 @@ const MENU = [
 const BEHIND: Readonly<Record<string, string>> = { '/new': '/jobs', '/calendars': '/upcoming' };
 
 const ZONES: readonly (readonly [ZoneChoice, string])[] = [
-  ['job', 'Job’s time'],
-  ['mine', 'My time'],
+  ['job', 'Job time'],
+  ['mine', 'Local time'],
   ['utc', 'UTC'],
 ];
 
@@ -49,7 +49,7 @@ export function Frame({ children }: { readonly children: ReactNode }) {
   return (
     <ZoneContext value={zone}>
       <button type="button" className="skip-link" onClick={() => document.getElementById('content')?.focus()}>
-        Skip to the content
+        Skip to content
       </button>
       <header className="top">
         <Link href="/" className="brand">
@@ -59,7 +59,7 @@ export function Frame({ children }: { readonly children: ReactNode }) {
         <Menu />
         <Find />
         <select
-          aria-label="Zone of the times"
+          aria-label="Display time zone"
           value={zone}
           onChange={({ target }) => {
             localStorage.setItem('zone', target.value);
@@ -76,8 +76,8 @@ export function Frame({ children }: { readonly children: ReactNode }) {
       </header>
       {isAway && server.data !== undefined && (
         <p className="away" role="alert">
-          {isOnline ? `This server does not answer. ${withoutThisServer(cluster)}` : OFFLINE} What you see is from
-          before, and the page tries again by itself.
+          {isOnline ? `This server is unreachable. ${withoutThisServer(cluster)}` : OFFLINE} The data shown may be out
+          of date. Retrying automatically.
         </p>
       )}
       {!isAway && staleness !== null && <StaleBanner staleness={staleness} />}
@@ -95,7 +95,7 @@ export function Frame({ children }: { readonly children: ReactNode }) {
       </main>
       <p className="notice" role="status">
         {notice.text}
-        {notice.href !== undefined && <Link href={notice.href}>Look at it</Link>}
+        {notice.href !== undefined && <Link href={notice.href}>View</Link>}
       </p>
     </ZoneContext>
   );
@@ -106,12 +106,12 @@ function StaleBanner({ staleness }: { readonly staleness: Staleness }): ReactNod
   return (
     <p className="away" role="alert">
       {capital(stalenessText(staleness, (atMs) => clockAndZone(atMs, zone, 'second')))}.
-      {staleness.reason === 'no-leader' && ' No job starts and nothing can be changed without a quorum of servers.'}
+      {staleness.reason === 'no-leader' && ' Without a quorum, no runs start and no changes can be made.'}
     </p>
   );
 }
 
-const OFFLINE = 'This device is offline. The jobs go on without it.';
+const OFFLINE = 'This device is offline. Jobs are not affected.';
 
 function useIsOnline(): boolean {
   const subscribe = (listener: () => void) => {
@@ -124,11 +124,11 @@ function useIsOnline(): boolean {
 }
 
 function Away({ isOnline }: { readonly isOnline: boolean }) {
-  if (!isOnline) return <Empty title="This device is offline">The page tries again by itself.</Empty>;
+  if (!isOnline) return <Empty title="This device is offline">Retrying automatically.</Empty>;
   return (
-    <Empty title="This server does not answer">
-      Jobs go on as long as most servers live, and each of those shows this page too. A server that is the only one
-      starts nothing until it is back. The page tries again by itself.
+    <Empty title="This server is unreachable">
+      Jobs keep running while the cluster has a quorum, and you can open this UI on any other server. In a single-server
+      cluster, no runs start until the server is back. Retrying automatically.
     </Empty>
   );
 }

@@ -20,29 +20,30 @@ interface Troubles {
 }
 
 export function headline(cluster: Cluster | undefined, troubles: Troubles | undefined, isStale: boolean): string {
-  if (cluster !== undefined && cluster.leader === null) return 'No server leads. Nothing starts now.';
+  if (cluster !== undefined && cluster.leader === null) return 'The cluster has no leader. No runs can start.';
   if (isStale) return 'This server’s data is out of date.';
-  if (cluster === undefined || troubles === undefined) return 'A moment …';
+  if (cluster === undefined || troubles === undefined) return 'Loading …';
   const { needs, over, taken, since } = troubles;
   const inHand =
-    taken === 0 ? '' : ` Somebody is on ${taken === 1 ? 'one' : taken} that ${taken === 1 ? 'fails' : 'fail'}.`;
+    taken === 0 ? '' : ` ${NUMBERS[taken] ?? taken} ${taken === 1 ? 'failure is' : 'failures are'} acknowledged.`;
   if (needs > 0)
-    return `${NUMBERS[needs] ?? needs} ${needs === 1 ? 'job needs' : 'jobs need'} you.${inHand} The rest is on time.`;
-  if (taken > 0) return `${inHand.trim()} The rest is on time.`;
-  if (awayServers(cluster) > 0) return 'All jobs are well. The cluster needs you.';
-  return over === 0 ? 'All is well.' : `All is well now. ${NUMBERS[over] ?? over} had failed ${since}.`;
+    return `${NUMBERS[needs] ?? needs} ${needs === 1 ? 'job needs' : 'jobs need'} attention.${inHand} All other jobs are on time.`;
+  if (taken > 0) return `${inHand.trim()} All other jobs are on time.`;
+  if (awayServers(cluster) > 0) return 'All jobs are healthy, but the cluster needs attention.';
+  return over === 0
+    ? 'Everything is healthy.'
+    : `Everything is healthy now. ${NUMBERS[over] ?? over} ${over === 1 ? 'job' : 'jobs'} failed ${since}.`;
 }
 
 /** Describes the effect on jobs if the server that served the UI is down. */
 export function withoutThisServer(cluster: Cluster | undefined): string {
   const voters = cluster?.servers.filter(({ role }) => role === 'voter') ?? [];
-  if (voters.length === 0) return 'Jobs go on as long as most servers live.';
-  if (voters.length === 1)
-    return 'It is the only one: nothing starts until it is back, and times that pass are caught up then.';
+  if (voters.length === 0) return 'Jobs keep running while the cluster has a quorum.';
+  if (voters.length === 1) return 'It is the only server, so no runs start until it is back. Jobs then catch up.';
   const others = voters.filter(({ alive }) => alive !== false).length - 1;
   return others > voters.length / 2
-    ? 'The other servers go on with the jobs.'
-    : 'Too few servers are left: nothing starts until one is back.';
+    ? 'Jobs keep running on the other servers.'
+    : 'The cluster has lost its quorum, so no runs start until a server is back.';
 }
 
 export function awayServers({ servers }: Cluster): number {
@@ -54,12 +55,12 @@ export function needOfCluster(cluster: Cluster): { readonly title: string; reado
   const away = cluster.servers.filter(({ alive }) => alive === false).map(({ name }) => name);
   if (cluster.leader === null)
     return {
-      title: 'No server leads',
+      title: 'No leader',
       why: `${capital(cluster.issues?.join('. ') || 'an election takes about a second')}.`,
     };
   if (away.length === 0) return undefined;
-  const title = `${away.join(', ')} ${away.length === 1 ? 'is' : 'are'} away`;
-  return { title, why: 'Jobs go on. Bring it back before another server fails.' };
+  const title = `${away.join(', ')} ${away.length === 1 ? 'is' : 'are'} unreachable`;
+  return { title, why: 'Jobs keep running. Restore the cluster before another server fails.' };
 }
 
 export function describeCluster(cluster: Cluster, members: readonly Member[]): string {
@@ -71,10 +72,10 @@ export function describeCluster(cluster: Cluster, members: readonly Member[]): s
   const used = alive.reduce((sum, member) => sum + member.slots_used, 0);
   const servers =
     cluster.leader === null
-      ? 'Runs go on to their end, and times that pass are caught up as soon as most servers are there again.'
+      ? 'Running attempts continue. Jobs catch up once the cluster has a quorum again.'
       : count === 1
         ? 'One server'
-        : `${answering} of ${count} servers agree`;
+        : `${answering} of ${count} servers online`;
   if (cluster.leader === null) return servers;
-  return `${servers}, ${agents} ${agents === 1 ? 'agent' : 'agents'}, ${used} of ${slots} slots busy.`;
+  return `${servers}, ${agents} ${agents === 1 ? 'agent' : 'agents'}, ${used} of ${slots} slots in use.`;
 }

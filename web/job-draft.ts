@@ -58,7 +58,7 @@ export function useJobDraft(page: string, first: Base): JobDraft {
   }, [page, text, base, aside, isChanged]);
   useEffect(
     () => () => {
-      if (keptDraft(page) !== undefined) say('Your changes are not saved. This tab keeps them: open the form again.');
+      if (keptDraft(page) !== undefined) say('Your unsaved changes are kept in this tab. Reopen the form to continue.');
     },
     [page],
   );

@@ -35,13 +35,13 @@ export function resumeLabel(label: string): JobOrder {
 
 export const enableJob: JobOrder = async (job) => {
   const hold = holdOf((await post(job, 'enable')).body);
-  return hold === undefined ? 'is enabled' : `is enabled, and does not run yet: ${hold}`;
+  return hold === undefined ? 'is enabled' : `is enabled, but will not run yet: ${hold}`;
 };
 
 export const disableJob: JobOrder = async (job) => {
   // Undo must not enable a job that was already disabled.
   const { disabled } = (await ask<Job>(`/v1/jobs/${part(job)}`)).body;
-  if (disabled) return 'was disabled already';
+  if (disabled) return 'was already disabled';
   await post(job, 'disable');
   return DISABLED;
 };
@@ -57,7 +57,7 @@ export const stopRuns: JobOrder = async (job) => {
   const fields = { job, state: 'pending,running', limit: 1_000 };
   const { body } = await ask<{ readonly items: readonly ListedRun[] }>(`/v1/runs${query(fields)}`);
   for (const { id } of body.items) await ask(`/v1/runs/${part(id)}/stop?wait=false`, { method: 'POST' });
-  return body.items.length === 0 ? 'has no run to stop' : `stops ${count(body.items.length, 'run')}`;
+  return body.items.length === 0 ? 'has no active runs' : `is stopping ${count(body.items.length, 'run')}`;
 };
 
 export const deleteJob: JobOrder = async (job) => {
@@ -92,7 +92,7 @@ export function holdOf(job: Job): string | undefined {
 
 function goesOn(job: Job): string {
   const hold = holdOf(job);
-  return hold === undefined ? 'goes on' : `does not go on: ${hold}`;
+  return hold === undefined ? 'was resumed' : `will not run yet: ${hold}`;
 }
 
 function post(job: string, rest: string): Promise<Reply<Job>> {
@@ -107,12 +107,12 @@ export function useJobOrders() {
       const outcomes = new Map<string, Outcome>();
       let isUnknown = false;
       const give = async (job: string): Promise<Outcome> => {
-        if (isUnknown) return { job, text: 'was not asked for', isRefused: true };
+        if (isUnknown) return { job, text: 'was skipped', isRefused: true };
         try {
           return { job, text: await order(job), isRefused: false };
         } catch (error) {
           isUnknown = isUnsure(error);
-          const state = isUnknown ? 'may have it or not' : 'stays as it was';
+          const state = isUnknown ? 'may or may not have been changed' : 'was not changed';
           return { job, text: `${state}: ${textOf(error)}`, isRefused: true };
         }
       };
@@ -131,5 +131,5 @@ export function useJobOrders() {
 }
 
 function textOf(error: unknown): string {
-  return error instanceof Refusal ? error.message : 'the server did not answer';
+  return error instanceof Refusal ? error.message : 'the server did not respond';
 }

@@ -61,9 +61,7 @@ if (root !== null) {
               <Route path="/jobs/:job">{({ job }) => <JobPage key={job} name={job} />}</Route>
               <Route path="/jobs/:job/runs/:run">{({ job, run }) => <RunPage key={run} job={job} id={run} />}</Route>
               <Route>
-                <Empty title="There is no such page">
-                  The address may have been cut. The menu above leads to all pages.
-                </Empty>
+                <Empty title="Page not found">Check the URL, or choose a page from the menu.</Empty>
               </Route>
             </Switch>
           </Frame>

@@ -8,13 +8,13 @@ import { withClockTimes } from './words.ts';
 export type Kind = 'ok' | 'run' | 'late' | 'bad' | 'missed' | 'skip' | 'next';
 
 export const WORDS: Readonly<Record<Kind, string>> = {
-  ok: 'ran',
-  run: 'runs or waits',
+  ok: 'succeeded',
+  run: 'running or queued',
   late: 'ran late',
   bad: 'failed',
   missed: 'missed',
   skip: 'skipped',
-  next: 'to come',
+  next: 'upcoming',
 };
 
 /** In ascending severity. Of overlapping markers, the most severe is shown. */
@@ -34,7 +34,7 @@ export function kindOfFire({ outcome, state, lateness_ms: latenessMs, made_up: i
 
 export function wordOfFire(fire: PastFire): string {
   const kind = kindOfFire(fire);
-  if (fire.made_up === true) return 'made up for';
+  if (fire.made_up === true) return 'backfilled';
   return kind === 'late' || !fire.state ? WORDS[kind] : wordOfRun(fire.state);
 }
 
@@ -59,17 +59,17 @@ export function kindOfRun(state: RunState): Kind {
 export function wordOfRun(state: RunState): string {
   switch (state) {
     case 'delayed':
-      return 'begins later';
+      return 'delayed';
     case 'pending':
-      return 'waits';
+      return 'queued';
     case 'running':
-      return 'runs now';
+      return 'running';
     case 'succeeded':
-      return 'ran';
+      return 'succeeded';
     case 'partially-failed':
-      return 'failed in part';
+      return 'partially failed';
     case 'cancelled':
-      return 'stopped';
+      return 'cancelled';
     default:
       return state;
   }
@@ -78,10 +78,10 @@ export function wordOfRun(state: RunState): string {
 /** Labels for what triggered a run. */
 export const CAUSES: Readonly<Record<Run['cause'], string>> = {
   schedule: '',
-  hand: 'by hand',
-  parent: 'after its parent',
-  backfill: 'makes up for a past time',
-  event: 'by an event',
+  hand: 'via API',
+  parent: 'triggered by a parent job',
+  backfill: 'backfill',
+  event: 'triggered by an event',
 };
 
 /** Returns what a queued run is waiting for, as a phrase that can follow "waiting". */

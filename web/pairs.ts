@@ -15,10 +15,10 @@ export interface PairsStyle {
 
 export const BY_COMMA: PairsStyle = {
   ends: ',;\\n',
-  allowed: 'name=value, with a comma before the next one; a value with a comma in quotes',
+  allowed: 'name=value pairs separated by commas; quote values that contain a comma',
 };
 /** One pair per line, so values may contain commas. */
-export const BY_LINE: PairsStyle = { ends: '\\n', allowed: 'NAME=value, each on a line of its own' };
+export const BY_LINE: PairsStyle = { ends: '\\n', allowed: 'NAME=value, one per line' };
 
 export function readPairs(text: string, style: PairsStyle): PairsRead {
   const { ends, allowed } = style;
@@ -37,7 +37,7 @@ export function readPairs(text: string, style: PairsStyle): PairsRead {
     const [whole, quotedName, name = '', quotedValue, value = ''] = found;
     if (style === BY_COMMA && TWO_PAIRS.test(value)) return fault(`“${piece}” looks like more than one pair`);
     const key = unquote(quotedName) ?? name;
-    if (pairs.has(key)) return fault(`${key} is there twice`);
+    if (pairs.has(key)) return fault(`${key} is set more than once`);
     pairs.set(key, unquote(quotedValue) ?? value.trim());
     at += whole.length;
   }

@@ -18,9 +18,9 @@ export interface Step {
 
 /** The current wait of an active run that has no running attempt. */
 function lastStepOf(run: WholeRun, executions: readonly Execution[], zone: string) {
-  if (executions.length === 0) return { name: 'waits', took: waitOf(run, zone) };
+  if (executions.length === 0) return { name: 'waiting', took: waitOf(run, zone) };
   const { next_try_at: next } = run;
-  return { name: 'waits to try again', took: next ? `until ${clock(next, zone, 'second')}` : '' };
+  return { name: 'waiting to retry', took: next ? `until ${clock(next, zone, 'second')}` : '' };
 }
 
 /** `executions` may be only the first of the run's executions. */
@@ -29,7 +29,7 @@ export function stepsOf(run: WholeRun, executions: readonly Execution[], nowMs: 
   const createdMs = Math.max(dueMs, Date.parse(run.created_at));
   const steps: Step[] = [
     {
-      name: run.scheduled_at === null ? 'asked for' : 'due',
+      name: run.scheduled_at === null ? 'requested' : 'due',
       fromMs: dueMs,
       toMs: dueMs,
       kind: 'ok',
@@ -38,7 +38,7 @@ export function stepsOf(run: WholeRun, executions: readonly Execution[], nowMs: 
   ];
   if (run.scheduled_at !== null)
     steps.push({
-      name: 'decided',
+      name: 'created',
       fromMs: dueMs,
       toMs: createdMs,
       kind: 'ok',
@@ -52,7 +52,7 @@ export function stepsOf(run: WholeRun, executions: readonly Execution[], nowMs: 
     const isOpen = outcome === null;
     if (startedMs - fromMs > 0)
       steps.push({
-        name: attempt > 1 ? 'waited to try again' : 'waited',
+        name: attempt > 1 ? 'retry delay' : 'waited',
         fromMs,
         toMs: startedMs,
         kind: 'wait',
@@ -61,7 +61,7 @@ export function stepsOf(run: WholeRun, executions: readonly Execution[], nowMs: 
       });
     const endedMs = isOpen ? Math.max(startedMs, nowMs) : Math.max(startedMs, Date.parse(finishedAt));
     const kind = isOpen ? 'run' : outcome === 'succeeded' ? 'ok' : outcome === 'cancelled' ? 'skip' : 'bad';
-    const name = hasTries ? `try ${attempt} on ${node}` : `on ${node}`;
+    const name = hasTries ? `attempt ${attempt} on ${node}` : `on ${node}`;
     steps.push({
       name,
       fromMs: startedMs,

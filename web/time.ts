@@ -158,5 +158,5 @@ export function untilNext(at: string, nowMs: number, seen: { readonly atMs: numb
   const atMs = Date.parse(at);
   if (atMs - nowMs >= 1_000) return fromNow(at, nowMs);
   if (seen.atMs - atMs < DUE_NOW_MS) return 'due now';
-  return seen.isLed ? 'waits for a slot' : 'waits for a leader';
+  return seen.isLed ? 'waiting for a slot' : 'waiting for a leader';
 }

@@ -19,14 +19,14 @@ export function capital(text: string): string {
 /** Describes a job whose oldest run has been queued unusually long. Returns undefined otherwise. */
 export function waitingWords({ waiting_since: since }: Pick<Job, 'waiting_since'>, nowMs: number): string | undefined {
   const waitedMs = nowMs - Date.parse(since ?? '');
-  return waitedMs >= WAITS_LONG_MS ? `waits for ${duration(waitedMs)}` : undefined;
+  return waitedMs >= WAITS_LONG_MS ? `queued for ${duration(waitedMs)}` : undefined;
 }
 
 export const WAITS_LONG_MS = 60_000;
 
 /** For example, `until 14:00: database migration`. */
 export function endOfPause({ until, reason }: NonNullable<Job['paused']>, zone: string): string {
-  const end = until === null ? 'until somebody resumes' : `until ${clockAndZone(until, zone)}`;
+  const end = until === null ? 'until resumed' : `until ${clockAndZone(until, zone)}`;
   return reason === '' ? end : `${end}: ${reason}`;
 }
 
@@ -34,7 +34,7 @@ export function endOfPause({ until, reason }: NonNullable<Job['paused']>, zone: 
 export function skippedTimes({ left_out: times }: Pick<Preview, 'left_out'>): string {
   const texts = times.map(({ local, clock_change: change }) => {
     const time = local.replace('T', ' ').replace(/:00$/, '');
-    return ` ${time} is left out: the clock goes ${change}.`;
+    return ` ${time} is skipped: the clocks change ${change}.`;
   });
   return texts.join('');
 }

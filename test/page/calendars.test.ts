@@ -31,16 +31,16 @@ test('a new calendar is typed line by line, and its month shows the closed days'
   await tab.getByRole('button', { name: 'New calendar' }).click();
   await tab.getByLabel('Name').fill('holidays');
 
-  await tab.getByLabel('One on each line').fill('someday');
+  await tab.getByLabel('Entries, one per line').fill('someday');
   await tab.getByRole('button', { name: 'Save' }).click();
   await tab.getByRole('alert').filter({ hasText: 'someday' }).waitFor();
-  await tab.getByLabel('One on each line').fill('12-25 # Christmas Day');
+  await tab.getByLabel('Entries, one per line').fill('12-25 # Christmas Day');
   await tab.getByRole('button', { name: 'Save' }).click();
 
   await tab.getByRole('heading', { name: 'holidays' }).waitFor();
   const title = tab.locator('.month b[aria-live]');
   while (!(await title.textContent())?.startsWith('December'))
-    await tab.getByRole('button', { name: 'The month after, of holidays' }).click();
+    await tab.getByRole('button', { name: 'Next month: holidays' }).click();
   await tab.locator('.month .notes').filter({ hasText: '25 Christmas Day' }).waitFor();
   assert.equal(await tab.locator('.month .closed').textContent(), '25 closed');
 });

@@ -68,7 +68,7 @@ test('on a phone the chain is a list that says in words what each job waits for'
 
 test('a job that stands alone has no chain', async () => {
   const tab = await openTab('jobs/alone');
-  await tab.getByText('The whole definition').click();
+  await tab.getByText('Full definition').click();
 
   assert.equal(await tab.locator('.chain').isVisible(), false);
 });
@@ -102,25 +102,25 @@ test('the form joins a job to others, with the end of each, beside a schedule', 
   await tab.getByLabel('Name', { exact: true }).fill('invoices');
   await tab.getByLabel('Schedule', { exact: true }).fill('30 8 * * *');
   await tab.getByLabel('Command', { exact: true }).fill('true');
-  const another = tab.getByLabel('Another job');
+  const another = tab.getByLabel('Add a parent job');
   await another.fill('rat');
   // Offered for what is typed.
   await until('the job is offered', async () => {
     const offered = await tab.evaluate(`[...document.querySelectorAll('.parents option[value="rates"]')].length`);
     return offered === 1 || undefined;
   });
-  await tab.getByLabel('Job 1').fill('rates');
+  await tab.getByLabel('Parent job 1').fill('rates');
   await another.fill('load');
   await tab.evaluate(`(() => {
-    const select = document.querySelector('[aria-label="How load must have ended"]');
+    const select = document.querySelector('[aria-label="Required outcome of load"]');
     select.value = 'failed';
     select.dispatchEvent(new Event('change', { bubbles: true }));
   })()`);
   await tab.getByRole('button', { name: 'any of them' }).click();
 
   // Another name in place of the first one: its line stays while it is empty.
-  await tab.getByLabel('Job 1').fill('');
-  await tab.getByLabel('Job 1').fill('extract');
+  await tab.getByLabel('Parent job 1').fill('');
+  await tab.getByLabel('Parent job 1').fill('extract');
   await tab.getByRole('button', { name: 'Save', exact: true }).click();
   await tab.getByRole('link', { name: 'Edit', exact: true }).waitFor();
 
@@ -131,9 +131,9 @@ test('the form joins a job to others, with the end of each, beside a schedule', 
 test('a job with a parent as Dkron has it gets a second one in the form, and loses a parent there', async () => {
   await put('dkron', { parent_job: 'extract', schedule: '@daily' });
   const tab = await openTab('jobs/dkron/edit');
-  await tab.getByLabel('Another job').fill('rates');
+  await tab.getByLabel('Add a parent job').fill('rates');
 
-  await tab.getByRole('button', { name: 'Not after extract' }).click();
+  await tab.getByRole('button', { name: 'Remove parent extract' }).click();
   await tab.getByRole('button', { name: 'Save', exact: true }).click();
   await tab.getByRole('link', { name: 'Edit', exact: true }).waitFor();
 

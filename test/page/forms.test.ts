@@ -49,20 +49,24 @@ async function save(tab: Tab, name: string): Promise<void> {
 test('a form reads what people type as it is meant', async () => {
   const tab = await openTab('new');
   await tab.getByRole('group', { name: 'Form' }).waitFor();
-  await tab.getByText('All other fields').click();
+  await tab.getByText('Advanced settings').click();
   const cases = [
-    ['On nodes with', 'role:db2', { tags: { role: 'db2' } }],
-    ['On nodes with', ' role = web:1 ; zone=a', { tags: { role: 'web:1', zone: 'a' } }],
+    ['Node tags', 'role:db2', { tags: { role: 'db2' } }],
+    ['Node tags', ' role = web:1 ; zone=a', { tags: { role: 'web:1', zone: 'a' } }],
     ['Labels', 'note="a, b", url: http://host/?a=b', { metadata: { note: 'a, b', url: 'http://host/?a=b' } }],
-    ['Variables', "A=1,2\nexport B='x y'\n__proto__=3", { env: JSON.parse('{"A":"1,2","B":"x y","__proto__":"3"}') }],
-    ['Ended after', '5 minutes', { timeout: '5m' }],
-    ['Ended after', '1 day, 2 hours', { timeout: '24h2h' }],
-    ['Tries after a failure', ' 3 ', { retries: 3 }],
-    ['On how many at once', 'ALL', { targets: 'all' }],
+    [
+      'Environment variables',
+      "A=1,2\nexport B='x y'\n__proto__=3",
+      { env: JSON.parse('{"A":"1,2","B":"x y","__proto__":"3"}') },
+    ],
+    ['Timeout', '5 minutes', { timeout: '5m' }],
+    ['Timeout', '1 day, 2 hours', { timeout: '24h2h' }],
+    ['Retries', ' 3 ', { retries: 3 }],
+    ['Number of nodes', 'ALL', { targets: 'all' }],
     ['memory', '512 MiB', { memory: '512MB' }],
     ['keep_output', '64,000', { keep_output: 64_000 }],
     ['limits', 'db-prod: 2', { limits: { 'db-prod': 2 } }],
-    ['Not on closed days of', 'holidays, inventory', { calendars: ['holidays', 'inventory'] }],
+    ['Calendars', 'holidays, inventory', { calendars: ['holidays', 'inventory'] }],
     ['nats_subjects', 'orders.created stock.*', { nats_subjects: ['orders.created', 'stock.*'] }],
     ['Name', ' report ', { name: 'report' }],
   ] as const;
@@ -80,11 +84,11 @@ test('a form says beside the field what it cannot read, keeps the text, and stor
   await tab.getByLabel('Schedule', { exact: true }).fill('@manually');
   await tab.getByLabel('Command', { exact: true }).fill('true');
   const cases = [
-    ['On nodes with', 'role', /“role” has no value. Allowed: name=value/],
-    ['On nodes with', 'role=web zone=a', /looks like more than one pair/],
-    ['Labels', 'a=1, a=2', /a is there twice/],
-    ['Ended after', 'soon', /is not a duration. Allowed: a duration/],
-    ['Tries after a failure', 'many', /Allowed: a whole number/],
+    ['Node tags', 'role', /“role” has no value. Allowed: name=value/],
+    ['Node tags', 'role=web zone=a', /looks like more than one pair/],
+    ['Labels', 'a=1, a=2', /a is set more than once/],
+    ['Timeout', 'soon', /is not a duration. Allowed: a duration/],
+    ['Retries', 'many', /Allowed: a whole number/],
   ] as const;
 
   for (const [label, text, says] of cases) {
@@ -119,7 +123,7 @@ test('what is wrong with a field stays in sight while the server looks at the ne
 
 test('the other fields stay open while one of them is emptied', async () => {
   const tab = await openTab('new');
-  await tab.getByText('All other fields').click();
+  await tab.getByText('Advanced settings').click();
   const grace = tab.getByLabel('grace', { exact: true });
 
   await grace.fill('3s');
@@ -160,15 +164,15 @@ test('every value of a job is shown, and stays as it is when the form is saved',
     const tab = await openTab(`jobs/${job.name}/edit`);
     await tab.getByLabel('Schedule', { exact: true }).waitFor();
     if (job.name === 'full') {
-      assert.equal(await tab.getByLabel('Ended after', { exact: true }).inputValue(), '5s');
-      assert.equal(await tab.getByLabel('Variables', { exact: true }).inputValue(), 'X=a,b\nY="l1\\nl2"');
+      assert.equal(await tab.getByLabel('Timeout', { exact: true }).inputValue(), '5s');
+      assert.equal(await tab.getByLabel('Environment variables', { exact: true }).inputValue(), 'X=a,b\nY="l1\\nl2"');
       assert.equal(await tab.getByLabel('starts_at', { exact: true }).inputValue(), '2026-12-24 18:00');
-      await tab.locator('[aria-pressed="true"]').filter({ hasText: 'wait for its end' }).waitFor();
+      await tab.locator('[aria-pressed="true"]').filter({ hasText: 'queue the new run' }).waitFor();
     }
 
     // A change that is taken back.
-    await tab.getByLabel('Who looks after it', { exact: true }).fill('nobody');
-    await tab.getByLabel('Who looks after it', { exact: true }).fill(String(before['owner']));
+    await tab.getByLabel('Owner', { exact: true }).fill('nobody');
+    await tab.getByLabel('Owner', { exact: true }).fill(String(before['owner']));
     await save(tab, job.name);
 
     const { modified_index: _before, next: _next, warnings: _warnings, ...was } = before;
@@ -186,27 +190,27 @@ test('what was typed stays while another executor is tried, on other pages and a
   await tab.getByLabel('URL', { exact: true }).fill('http://127.0.0.1:1/');
 
   await tab.getByRole('link', { name: 'Jobs', exact: true }).click();
-  await tab.getByText('This tab keeps them').waitFor();
+  await tab.getByText('Your unsaved changes are kept in this tab').waitFor();
   await tab.goto(`${node.url}/ui/new`);
-  await tab.getByText('You wrote this before').waitFor();
+  await tab.getByText('Your unsaved draft was restored').waitFor();
 
   assert.equal(await tab.getByLabel('URL', { exact: true }).inputValue(), 'http://127.0.0.1:1/');
   await tab.getByRole('button', { name: 'Command', exact: true }).click();
   assert.equal(await tab.getByLabel('Command', { exact: true }).inputValue(), 'echo kept');
-  await tab.getByRole('button', { name: 'Start over' }).click();
+  await tab.getByRole('button', { name: 'Discard changes' }).click();
   assert.equal(await tab.getByLabel('Name', { exact: true }).inputValue(), '');
-  await tab.getByRole('button', { name: 'Take back what I wrote' }).click();
+  await tab.getByRole('button', { name: 'Restore my changes' }).click();
   assert.equal(await tab.getByLabel('Name', { exact: true }).inputValue(), 'draft');
 });
 
 test('times are typed and shown by the clocks of the job, whatever clock the reader has', async () => {
   const tab = await openTab('new');
   await tab.getByLabel('Schedule', { exact: true }).fill('0 3 * * *');
-  await tab.getByLabel('Zone', { exact: true }).fill('Europe/Berlin');
+  await tab.getByLabel('Time zone', { exact: true }).fill('Europe/Berlin');
   await tab.getByText(/Next: .*03:00.*Europe\/Berlin/).waitFor();
-  await tab.getByText('All other fields').click();
+  await tab.getByText('Advanced settings').click();
   await tab
-    .getByText(/by the clocks of Europe\/Berlin/)
+    .getByText(/time zone: Europe\/Berlin/)
     .first()
     .waitFor();
   await tab.getByLabel('starts_at', { exact: true }).fill('2030-07-01 6:00');
@@ -224,7 +228,7 @@ test('the next times of a stored job count from its first put', async () => {
 
   await tab.locator('.next-times').filter({ hasText: next }).waitFor();
   // Another fault of the job does not change its times.
-  await tab.getByLabel('Ended after', { exact: true }).fill('soon');
+  await tab.getByLabel('Timeout', { exact: true }).fill('soon');
   await tab.getByText(/is not a duration/).waitFor();
   await tab.locator('.next-times').filter({ hasText: next }).waitFor();
 });
@@ -257,15 +261,15 @@ test('orders for several jobs name those that a filter hides, and say of each wh
   await tab.getByLabel('hidden-a', { exact: true }).click();
   await tab.getByLabel('seen-c', { exact: true }).click();
   await tab.getByLabel('Name, label or owner').fill('seen');
-  await tab.getByText(/Not in the list now:.*hidden-a/).waitFor();
+  await tab.getByText(/Selected but not shown:.*hidden-a/).waitFor();
 
   await tab.getByRole('button', { name: 'Resume', exact: true }).click();
   const dialog = tab.getByRole('dialog');
   await dialog.filter({ hasText: /seen-c.*hidden-a/ }).waitFor();
   await dialog.getByRole('button', { name: 'Resume', exact: true }).click();
 
-  await tab.getByText('hidden-a: does not go on: all jobs with team=hidden are paused.').waitFor();
-  await tab.getByText('seen-c: goes on.').waitFor();
+  await tab.getByText('hidden-a: will not run yet: all jobs with team=hidden are paused.').waitFor();
+  await tab.getByText('seen-c: was resumed.').waitFor();
   await node.call('POST', '/v1/resume?metadata[team]=hidden');
 });
 
@@ -274,7 +278,7 @@ test('several jobs are deleted, parents after their children, and one that is no
   await put({ name: 'del-b', schedule: '', parent_job: 'del-a' });
   await put({ name: 'del-c' });
   const tab = await openTab('jobs?q=del-');
-  await tab.getByLabel('All jobs of this page').click();
+  await tab.getByLabel('Select all jobs on this page').click();
   await tab.getByRole('button', { name: 'Delete …' }).click();
   await node.call('DELETE', '/v1/jobs/del-c');
 
@@ -283,7 +287,7 @@ test('several jobs are deleted, parents after their children, and one that is no
   await dialog.getByRole('button', { name: 'Delete', exact: true }).click();
 
   await tab.getByText('del-a, del-b: was deleted.').waitFor();
-  await tab.getByText(/^del-c: stays as it was: .*del-c/).waitFor();
+  await tab.getByText(/^del-c: was not changed: .*del-c/).waitFor();
 });
 
 test('an order whose outcome nobody knows is not called refused, and ends the orders for several jobs', async () => {
@@ -291,13 +295,13 @@ test('an order whose outcome nobody knows is not called refused, and ends the or
   const tab = await openTab('jobs?q=lost-');
   await tab.route(/lost-a\/disable/, (route) => route.fulfill({ status: 504, json: { detail: 'the leader died' } }));
   await tab.getByLabel('lost-b', { exact: true }).waitFor();
-  await tab.getByLabel('All jobs of this page').click();
+  await tab.getByLabel('Select all jobs on this page').click();
 
   await tab.getByRole('button', { name: 'Disable', exact: true }).click();
   await tab.getByRole('dialog').getByRole('button', { name: 'Disable', exact: true }).click();
 
-  await tab.getByText('lost-a: may have it or not: the leader died.').waitFor();
-  await tab.getByText('lost-b: was not asked for.').waitFor();
+  await tab.getByText('lost-a: may or may not have been changed: the leader died.').waitFor();
+  await tab.getByText('lost-b: was skipped.').waitFor();
 });
 
 test('a job makes up for past times one after another, behind a proxy that cuts long requests too', async () => {
@@ -308,15 +312,15 @@ test('a job makes up for past times one after another, behind a proxy that cuts 
     await route.fulfill(answer === undefined ? { status: 504, json: {} } : { json: await answer.json() });
   });
   await tab.getByRole('button', { name: 'More' }).click();
-  await tab.getByRole('button', { name: 'Make up for past times' }).click();
+  await tab.getByRole('button', { name: 'Backfill …' }).click();
   await tab.getByLabel('From', { exact: true }).fill('2021-12-31T00:00');
   await tab.getByLabel('To', { exact: true }).fill('2023-01-02T00:00');
-  await tab.getByText('There is no such time.').waitFor();
+  await tab.getByText('No matching times.').waitFor();
   // The job was not there yet.
-  await tab.getByLabel('Only times at which it did not run').click();
+  await tab.getByLabel('Only missed times').click();
 
-  await tab.getByRole('button', { name: 'Run 2 times' }).click();
-  await tab.getByText('2 past times of yearly: all have run.').waitFor();
+  await tab.getByRole('button', { name: 'Start 2 runs' }).click();
+  await tab.getByText('Backfill of yearly finished (2 runs).').waitFor();
 
   const { items } = await node.call('GET', '/v1/jobs/yearly/runs');
   assert.deepEqual(
@@ -334,7 +338,7 @@ test('a pause says until when, by the clocks of the job, and refuses what it can
   await tab.getByRole('button', { name: 'Pause …' }).click();
   const until = tab.getByLabel(/^Until/);
   await until.fill('whenever');
-  await tab.getByText(/Cannot be read. Allowed: a time to come/).waitFor();
+  await tab.getByText(/Invalid time\. Enter a duration or a future time/).waitFor();
   assert(await tab.getByRole('dialog').getByRole('button', { name: 'Pause' }).isDisabled());
 
   await until.fill('2099-07-01 6:00');
@@ -351,19 +355,19 @@ test('of two people who edit one job the second sees both versions, and chooses 
   await put(job);
   const tab = await openTab('jobs/shared/edit');
   await tab.getByLabel('Command', { exact: true }).fill('echo mine');
-  await tab.getByLabel('Who looks after it', { exact: true }).fill('Mine');
+  await tab.getByLabel('Owner', { exact: true }).fill('Mine');
   await put({ ...job, owner: 'Theirs', retries: 4, tags: { server: 'true', role: 'web' } });
 
   await tab.getByRole('button', { name: 'Save', exact: true }).click();
   const panel = tab.getByRole('alertdialog');
-  await panel.filter({ hasText: 'Somebody else has changed shared' }).waitFor();
+  await panel.filter({ hasText: 'shared was changed while you were editing it' }).waitFor();
   assert.equal((await stored('shared'))['owner'], 'Theirs');
   const row = (field: string) => panel.getByRole('row', { name: new RegExp(`^${field} `) });
   assert(await row('command').getByRole('radio', { name: 'echo mine' }).isChecked());
   assert(await row('retries').getByRole('radio', { name: '4' }).isChecked());
   assert(await row('tags.role').getByRole('radio', { name: 'web' }).isChecked());
   await row('owner').getByRole('radio', { name: 'Theirs' }).click();
-  await panel.getByRole('button', { name: 'Save this' }).click();
+  await panel.getByRole('button', { name: 'Save selection' }).click();
   await tab.getByRole('link', { name: 'Edit', exact: true }).waitFor();
 
   const { owner, retries, tags, executor_config: config } = await stored('shared');
@@ -374,17 +378,17 @@ test('of two people who edit one job the second sees both versions, and chooses 
 test('a job that is deleted while somebody edits it can be made again as it was written', async () => {
   await put({ name: 'deleted' });
   const tab = await openTab('jobs/deleted/edit');
-  await tab.getByLabel('Who looks after it', { exact: true }).fill('Mine');
+  await tab.getByLabel('Owner', { exact: true }).fill('Mine');
   await node.call('DELETE', '/v1/jobs/deleted');
-  const panel = tab.getByRole('alertdialog').filter({ hasText: 'deleted was deleted while you wrote' });
+  const panel = tab.getByRole('alertdialog').filter({ hasText: 'deleted was deleted while you were editing it' });
 
   await tab.getByRole('button', { name: 'Save', exact: true }).click();
   await panel.waitFor();
   await tab.getByRole('link', { name: 'Jobs', exact: true }).click();
-  await tab.getByText('This tab keeps them').waitFor();
+  await tab.getByText('Your unsaved changes are kept in this tab').waitFor();
   await tab.goto(`${node.url}/ui/jobs/deleted/edit`);
   await tab.getByRole('button', { name: 'Save', exact: true }).click();
-  await panel.getByRole('button', { name: 'Make it again' }).click();
+  await panel.getByRole('button', { name: 'Recreate job' }).click();
   await tab.getByRole('link', { name: 'Edit', exact: true }).waitFor();
 
   assert.equal((await stored('deleted'))['owner'], 'Mine');
@@ -399,7 +403,7 @@ test('a job that somebody changes while another one is asked whether to delete i
   const sure = tab.getByRole('dialog').getByRole('button', { name: 'Delete', exact: true });
 
   await sure.click();
-  await tab.getByText(/asked stays as it was: .*has been changed/).waitFor();
+  await tab.getByText(/asked was not changed: .*has been changed/).waitFor();
   await tab.getByRole('button', { name: 'More' }).click();
   await tab.getByRole('button', { name: 'Delete …' }).click();
   await sure.click();
@@ -417,7 +421,7 @@ test('a new job replaces another one of its name only if the person says so', as
 
   await tab.getByRole('button', { name: 'Save', exact: true }).click();
   const panel = tab.getByRole('alertdialog');
-  await panel.filter({ hasText: 'There is a job taken already' }).waitFor();
+  await panel.filter({ hasText: 'A job named taken already exists' }).waitFor();
   assert.equal((await stored('taken'))['owner'], 'Dana');
   await panel.getByRole('button', { name: 'Replace taken' }).click();
   await tab.getByRole('link', { name: 'Edit', exact: true }).waitFor();
@@ -444,7 +448,7 @@ test('behind a proxy that hides the name of the page, each page says what to set
 
   for (const [path, button] of buttons) {
     await tab.goto(`${origin}/ui/${path}`);
-    await tab.getByText(/Nothing can be changed from here: .*X-Forwarded-Host.*--api-token-file/).waitFor();
+    await tab.getByText(/Changes are disabled: .*X-Forwarded-Host.*--api-token-file/).waitFor();
     assert(await tab.getByRole('button', { name: button }).isDisabled(), button);
   }
 });

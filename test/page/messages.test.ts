@@ -12,7 +12,7 @@ test('the cluster page shows messages that did not arrive, with the reason', asy
   const tab = await (await browser.newContext()).newPage();
   await tab.goto(`${node.url}/ui/cluster`);
 
-  await tab.getByRole('heading', { name: 'Messages that did not arrive' }).waitFor();
+  await tab.getByRole('heading', { name: 'Undelivered notifications' }).waitFor();
   await tab.getByText('opps: the servers know no receiver of this name').waitFor();
   await tab.getByRole('link', { name: 'backup' }).click();
   await tab.getByRole('heading', { name: 'backup' }).first().waitFor();

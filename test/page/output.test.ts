@@ -86,17 +86,17 @@ test('five megabytes that are kept are shown to their first line, and the addres
   await tab.evaluate("document.querySelector('.log').scrollTop = 0");
   await tab.locator('.log-line').filter({ hasText: 'line 1 of' }).waitFor();
 
-  assert.equal(await tab.evaluate("document.querySelector('.log').textContent.includes('not kept')"), false);
+  assert.equal(await tab.evaluate("document.querySelector('.log').textContent.includes('bytes omitted')"), false);
 });
 
 test('the address of a line names its attempt, and another attempt has no line marked', async () => {
   const tab = await openRun('tried', 'echo printed; exit 3', { retries: 1, retry: { delay: '1s' } });
-  await tab.getByRole('button', { name: 'try 2 on dev' }).waitFor();
+  await tab.getByRole('button', { name: 'attempt 2 on dev' }).waitFor();
 
-  await tab.getByRole('button', { name: 'try 1 on dev' }).click();
+  await tab.getByRole('button', { name: 'attempt 1 on dev' }).click();
   await tab.locator('.log-text button').first().click();
   await until('it names both', async () => /execution=[^&]+-1&line=1$/.test(tab.url()) || undefined);
-  await tab.getByRole('button', { name: 'try 2 on dev' }).click();
+  await tab.getByRole('button', { name: 'attempt 2 on dev' }).click();
 
   await until('it names the attempt alone', async () => /execution=[^&]+-2$/.test(tab.url()) || undefined);
 });
@@ -104,7 +104,7 @@ test('the address of a line names its attempt, and another attempt has no line m
 test('between two tries the page says when the next one comes', async () => {
   const tab = await openRun('again', 'exit 3', { retries: 1, retry: { delay: '1h' } });
 
-  await tab.getByText(/to try again at .* \(try 1 on dev: exit code 3\)/).waitFor();
+  await tab.getByText(/to retry at .* \(attempt 1 on dev: exit code 3\)/).waitFor();
 });
 
 test('a run names the process that holds its output open, and the nodes that it has left out', async () => {

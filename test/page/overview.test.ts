@@ -36,13 +36,13 @@ test('the overview lists what failed since yesterday with its last line, and run
   const tab = await openTab('');
   const need = tab.locator('.need').filter({ hasText: 'backup failed' });
   await need.filter({ hasText: 'Exit code 3 (dev)' }).filter({ hasText: 'disk is full' }).waitFor();
-  await tab.getByText('Failed, and went well since').waitFor();
+  await tab.getByText('Failed, then recovered').waitFor();
   await tab.locator('.need').filter({ hasText: 'mended failed' }).waitFor();
 
   await need.getByRole('button', { name: 'Run again: backup' }).click();
 
-  await tab.getByText('backup runs again.').waitFor();
-  await tab.getByRole('link', { name: 'Look at it' }).click();
+  await tab.getByText('Started a new run of backup.').waitFor();
+  await tab.getByRole('link', { name: 'View', exact: true }).click();
   await tab.getByRole('heading', { name: /^backup, / }).waitFor();
   await until('it has run', async () => {
     const { items } = await node.call('GET', '/v1/jobs/backup/runs');
@@ -55,7 +55,7 @@ test('an address that names no time shows failures since yesterday', async () =>
 
   await tab.locator('.need').filter({ hasText: 'backup failed' }).waitFor();
 
-  assert.equal(await tab.getByLabel('Since when').inputValue(), '24h');
+  assert.equal(await tab.getByLabel('Period').inputValue(), '24h');
 });
 
 test('a page that cannot be drawn leaves the menu, which leads to the others', async () => {
@@ -77,7 +77,7 @@ test('runs are found by a part of a name in any case, and one line a job shows j
   const tab = await openTab('runs?group=job');
   await tab.locator('.history .key').filter({ hasText: 'backup' }).waitFor();
 
-  await tab.getByLabel('Part of a job’s name').fill('MEND');
+  await tab.getByLabel('Job name').fill('MEND');
 
   const jobs = async () =>
     String(
@@ -105,7 +105,7 @@ test('runs that wait for a worker say so on the overview, in the list of runs, a
   const why = 'no program that works for the job was there';
 
   const overview = await openTab('');
-  await overview.getByText(new RegExp(`^resize waits .*${why}`)).waitFor();
+  await overview.getByText(new RegExp(`^resize is waiting .*${why}`)).waitFor();
   for (const path of ['runs?job=resize', 'jobs/resize']) {
     const tab = await openTab(path);
     await tab.locator('.history .why').filter({ hasText: why }).waitFor();
@@ -118,7 +118,7 @@ test('the page of a job without a schedule names its next delayed run', async ()
   await node.call('POST', '/v1/jobs', { body: { name: 'remind', schedule: '@manually', command: 'true', targets: 1 } });
   const tab = await openTab('jobs/remind');
   await tab.getByText(/^Only by hand, /).waitFor();
-  assert.doesNotMatch(String(await tab.evaluate('document.body.textContent')), /never comes again/);
+  assert.doesNotMatch(String(await tab.evaluate('document.body.textContent')), /No future runs/);
 
   await node.call('POST', '/v1/jobs/remind/run', { body: { delay: '2d' } });
 
@@ -128,15 +128,15 @@ test('the page of a job without a schedule names its next delayed run', async ()
     .getByRole('link', { name: 'delayed run' })
     .click();
   await tab.locator('.history .time').getByRole('link', { name: /\d/ }).click();
-  await tab.getByText(/^Waits until [^Z]*\. It was started by /).waitFor();
+  await tab.getByText(/^Waiting until [^Z]*\. Started (by |via API)/).waitFor();
 });
 
 test('while the only server is away the page does not say that jobs go on', async () => {
   const tab = await openTab('nodes');
-  await tab.getByRole('heading', { name: 'All nodes are there' }).waitFor();
+  await tab.getByRole('heading', { name: 'All nodes online' }).waitFor();
 
   await node.stop();
 
-  await tab.getByText(/It is the only one: nothing starts until it is back/).waitFor();
-  assert.doesNotMatch(String(await tab.evaluate('document.body.textContent')), /Jobs go on/);
+  await tab.getByText(/It is the only server, so no runs start until it is back/).waitFor();
+  assert.doesNotMatch(String(await tab.evaluate('document.body.textContent')), /Jobs keep running/);
 });

@@ -51,10 +51,10 @@ test('a job is written in the editor, fires, and its output is followed while it
   await tab.locator('.history').getByRole('link').first().waitFor();
   await tab.getByRole('button', { name: 'Run now' }).click();
   await tab.locator('.log-line').filter({ hasText: 'line 1' }).waitFor();
-  await tab.getByText('runs now').first().waitFor();
+  await tab.getByText('Running').first().waitFor();
   await tab.locator('.log-line').filter({ hasText: 'line 6' }).waitFor();
 
-  await tab.getByText('Ran').first().waitFor();
+  await tab.getByText('Succeeded').first().waitFor();
   assert.deepEqual(errors, []);
 });
 
@@ -77,7 +77,7 @@ test('a run is stopped', async () => {
   await tab.locator('.log-line').filter({ hasText: 'begun' }).waitFor();
   await tab.getByRole('button', { name: 'Stop', exact: true }).click();
 
-  await tab.getByText('Stopped').first().waitFor();
+  await tab.getByText('Cancelled').first().waitFor();
 });
 
 test('a job is run for the times that it missed', async () => {
@@ -91,11 +91,11 @@ test('a job is run for the times that it missed', async () => {
   const { tab } = await openTab('jobs/gone');
 
   await tab.getByRole('button', { name: 'More' }).click();
-  await tab.getByRole('button', { name: 'Make up for past times' }).click();
-  await tab.getByRole('button', { name: /^Run [1-9]/ }).click();
+  await tab.getByRole('button', { name: 'Backfill …' }).click();
+  await tab.getByRole('button', { name: /^Start [1-9]/ }).click();
 
   await tab
-    .getByText(/makes up for/)
+    .getByText(/backfill for/)
     .first()
     .waitFor();
   await cluster.call('DELETE', '/v1/jobs/gone', { status: 200 });
@@ -107,9 +107,9 @@ test('the overview says of a job that failed and was paused that it is paused, a
   const { tab } = await openTab();
 
   const need = tab.locator('.need').filter({ hasText: 'failing failed' });
-  await need.filter({ hasText: 'Paused until somebody resumes: 2 failed runs in a row.' }).waitFor();
+  await need.filter({ hasText: 'Paused until resumed: 2 failed runs in a row.' }).waitFor();
 
-  assert.doesNotMatch((await need.textContent()) ?? '', /Next time/);
+  assert.doesNotMatch((await need.textContent()) ?? '', /Next run/);
   await cluster.call('DELETE', '/v1/jobs/failing', { status: 200 });
 });
 
@@ -204,13 +204,13 @@ test('a change reaches the page at once, and while there is none the page asks f
 test('the page goes on without a reload when the leader dies', async () => {
   const { tab } = await openTab('cluster');
   const old = await cluster.leader();
-  await tab.getByRole('heading', { name: `${old} leads` }).waitFor();
+  await tab.getByRole('heading', { name: `${old} is the leader` }).waitFor();
   await tab.evaluate('globalThis.isSame = true');
 
   await cluster.stop(old, 'SIGKILL');
 
   const leader = await cluster.leader();
-  await tab.getByRole('heading', { name: `${leader} leads, 1 server is away` }).waitFor();
+  await tab.getByRole('heading', { name: `${leader} is the leader, 1 server is unreachable` }).waitFor();
   await tab.getByRole('link', { name: 'Runs', exact: true }).click();
   const newest = () => tab.locator('.history .time').first().textContent();
   const shown = await newest();

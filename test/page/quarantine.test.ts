@@ -19,5 +19,5 @@ test('a quarantined job is shown in the job list, on its page and in the overvie
   await tab.getByRole('button', { name: 'Release: mail' }).click();
 
   await tab.getByText('mail is released from quarantine.').waitFor();
-  await tab.getByRole('heading', { name: /^All is well/ }).waitFor();
+  await tab.getByRole('heading', { name: /^Everything is healthy/ }).waitFor();
 });

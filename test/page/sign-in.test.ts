@@ -44,13 +44,13 @@ async function signIn(token: string, path: string): Promise<{ readonly context: 
 
 test('people sign in once a browser and out of all its tabs, and no cookie is set', async () => {
   const { context, tab } = await signIn('another-one', 'nodes');
-  await tab.getByText('This token is not the right one').waitFor();
+  await tab.getByText('Invalid token').waitFor();
   await tab.getByLabel('Token').fill(ADMIN);
   await tab.getByRole('button', { name: 'Sign in' }).click();
-  await tab.getByRole('heading', { name: 'All nodes are there' }).waitFor();
+  await tab.getByRole('heading', { name: 'All nodes online' }).waitFor();
   const second = await context.newPage();
   await second.goto(`${node.url}/ui/cluster`);
-  await second.getByRole('heading', { name: /leads/ }).waitFor();
+  await second.getByRole('heading', { name: /is the leader/ }).waitFor();
 
   await second.getByRole('button', { name: 'admin' }).click();
   await second.getByRole('button', { name: 'Sign out' }).click();
@@ -80,7 +80,7 @@ test('a viewer reads the definition of a job and cannot change it', async () => 
   const { tab } = await signIn(await makeToken('reader', 'viewer'), 'jobs/report/edit');
 
   await tab.getByRole('heading', { name: 'Definition of report' }).waitFor();
-  await tab.getByText('Only an operator changes jobs').waitFor();
+  await tab.getByText('Editing jobs requires the operator role').waitFor();
 
   assert.ok(await tab.getByLabel('Command', { exact: true }).isDisabled());
   assert.ok(!(await tab.getByRole('button', { name: 'Save' }).isVisible()));
@@ -104,6 +104,6 @@ test('a token for some jobs offers nothing that would touch the others', async (
   await tab.getByRole('link', { name: 'New job' }).waitFor();
   assert.ok(!(await tab.getByRole('button', { name: 'Pause all' }).isVisible()));
   await tab.goto(`${node.url}/ui/nodes`);
-  await tab.getByRole('heading', { name: 'All nodes are there' }).waitFor();
+  await tab.getByRole('heading', { name: 'All nodes online' }).waitFor();
   assert.ok(!(await tab.getByRole('button', { name: 'Drain' }).isVisible()));
 });

@@ -28,6 +28,6 @@ test('every page of a server without a quorum says as of when its data is, until
     await banner.waitFor();
   }
   await Promise.all(others.map((name) => cluster.startServer(name)));
-  await tab.getByRole('heading', { name: /^All (is|jobs are) well/ }).waitFor();
+  await tab.getByRole('heading', { name: /^(Everything is|All jobs are) healthy/ }).waitFor();
   assert.equal(await banner.isVisible(), false);
 });

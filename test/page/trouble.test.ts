@@ -90,15 +90,15 @@ test('the list of runs says why one failed, with its last line', async () => {
 test('somebody says that they are on a failure, which others see, also in the list of failures', async () => {
   const tab = await openTab('');
 
-  await tab.getByRole('button', { name: 'I’m on it: extract' }).click();
+  await tab.getByRole('button', { name: 'Acknowledge: extract', exact: true }).click();
   await tab
-    .getByText(/ is on it until /)
+    .getByText(/ Acknowledged (by .+ )?until /)
     .first()
     .waitFor();
   const { body } = await node.call('GET', '/v1/failures');
-  await tab.getByRole('button', { name: 'Let go: extract' }).click();
+  await tab.getByRole('button', { name: 'Unacknowledge: extract' }).click();
 
-  await tab.getByRole('button', { name: 'I’m on it: extract' }).waitFor();
+  await tab.getByRole('button', { name: 'Acknowledge: extract', exact: true }).waitFor();
   const items = body['items'] as readonly { readonly job: string; readonly taken?: object }[];
   assert.ok(items.find(({ job }) => job === 'extract')?.taken);
 });
@@ -150,14 +150,14 @@ test('a dialog that was opened from a menu gives the focus back to the menu', as
 
 test('the place for notices is not seen as long as there is none', async () => {
   const tab = await openTab('nodes');
-  await tab.getByRole('heading', { name: 'All nodes are there' }).waitFor();
+  await tab.getByRole('heading', { name: 'All nodes online' }).waitFor();
 
   assert.equal(await tab.locator('.notice').isVisible(), false);
 });
 
 test('a browser without a network says so of itself, and nothing of the server', async () => {
   const tab = await openTab('nodes');
-  await tab.getByRole('heading', { name: 'All nodes are there' }).waitFor();
+  await tab.getByRole('heading', { name: 'All nodes online' }).waitFor();
 
   await context.setOffline(true);
 
@@ -171,7 +171,7 @@ test('the list of runs finds a delayed run by its key', async () => {
   const [wanted, other] = [tab.getByText(/^long$/).first(), tab.getByText(/^short$/).first()];
   await other.waitFor();
 
-  await tab.getByLabel('Key of a run').fill('customer-7');
+  await tab.getByLabel('Run key').fill('customer-7');
 
   await until('the other run has gone', async () => ((await other.isVisible()) ? undefined : true));
   await wanted.waitFor();

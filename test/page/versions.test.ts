@@ -29,10 +29,10 @@ test('the page of a job shows what was changed, and restores a version after it 
   await tab.goto(`${node.url}/ui/jobs/report`);
 
   const changes = tab.locator('.changes > li');
-  await changes.filter({ hasText: /now.*commandmake reportmake all/ }).waitFor();
+  await changes.filter({ hasText: /current.*commandmake reportmake all/ }).waitFor();
   await changes.filter({ hasText: /schedule0 3 \* \* \*0 4 \* \* \*/ }).waitFor();
   await changes
-    .filter({ hasText: 'The oldest version' })
+    .filter({ hasText: 'Oldest retained version' })
     .getByRole('button', { name: /^Restore/ })
     .click();
   await tab
@@ -41,7 +41,7 @@ test('the page of a job shows what was changed, and restores a version after it 
     .filter({ hasText: /0 4 \* \* \*0 3 \* \* \*/ })
     .waitFor();
   await tab.getByRole('button', { name: 'Restore', exact: true }).click();
-  await tab.getByText(/report is as of .* again/).waitFor();
+  await tab.getByText(/report was restored to the version of .*\d/).waitFor();
 
   const { body } = await node.call('GET', '/v1/jobs/report');
   assert.equal(body['schedule'], '0 3 * * *');
@@ -52,7 +52,7 @@ test('a job that was deleted comes back from its page', async () => {
   await node.call('DELETE', '/v1/jobs/gone');
   const tab = await (await browser.newContext()).newPage();
   await tab.goto(`${node.url}/ui/jobs/gone`);
-  await tab.getByRole('heading', { name: 'There is no job gone' }).waitFor();
+  await tab.getByRole('heading', { name: 'Job gone not found' }).waitFor();
 
   await tab.getByRole('button', { name: /^Restore the version/ }).click();
   await tab.getByRole('button', { name: 'Restore', exact: true }).click();

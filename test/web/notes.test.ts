@@ -31,7 +31,7 @@ test('runs without a nominal time have marks among the others, at the time at wh
   );
   assert.deepEqual(
     notes.slice(1, 3).map(({ text }) => text),
-    ['failed, by hand, took 1 min', 'failed, by hand, took 2 min'],
+    ['failed, via API, took 1 min', 'failed, via API, took 2 min'],
   );
 });
 
@@ -48,6 +48,6 @@ test('a run that waits is not said to run', () => {
 
   const [note] = notesOf(line, Date.parse('2026-12-21T03:00:00Z'));
 
-  assert.equal(note?.text, 'waits');
-  assert.equal(WORDS[note?.kind ?? 'ok'], 'runs or waits');
+  assert.equal(note?.text, 'queued');
+  assert.equal(WORDS[note?.kind ?? 'ok'], 'running or queued');
 });

@@ -8,7 +8,7 @@ test('a missed time that a backfill has made up for is no longer shown as missed
   const madeUp = { ...missed, made_up: true };
 
   assert.deepEqual([kindOfFire(missed), wordOfFire(missed)], ['missed', 'missed']);
-  assert.deepEqual([kindOfFire(madeUp), wordOfFire(madeUp)], ['late', 'made up for']);
+  assert.deepEqual([kindOfFire(madeUp), wordOfFire(madeUp)], ['late', 'backfilled']);
   assert.match(reasonOf(madeUp), /too many runs were waiting/);
 });
 

@@ -23,7 +23,7 @@ test('the wait for another try begins where the last try has ended', () => {
 
   assert.deepEqual(
     [wait?.name, wait?.fromMs, wait?.toMs],
-    ['waits to try again', Date.parse(time(5)), Date.parse(time(12))],
+    ['waiting to retry', Date.parse(time(5)), Date.parse(time(12))],
   );
 });
 

@@ -7,7 +7,7 @@ test('a time that the clocks skip in spring is named with the change of the cloc
 
   assert.equal(
     skippedTimes({ left_out: [{ ...time, count: 1 }] }),
-    ' 2027-03-28 02:30 is left out: the clock goes from 02:00 to 03:00.',
+    ' 2027-03-28 02:30 is skipped: the clocks change from 02:00 to 03:00.',
   );
   assert.equal(skippedTimes({ left_out: [] }), '');
 });

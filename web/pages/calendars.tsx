@@ -24,7 +24,7 @@ export function CalendarsPage() {
           calendars === undefined
             ? 'Calendars'
             : calendars.length === 0
-              ? 'There are no calendars yet'
+              ? 'No calendars yet'
               : count(calendars.length, 'calendar')
         }
         tab="Calendars"
@@ -36,7 +36,7 @@ export function CalendarsPage() {
           </Allowed>
         }
       >
-        <p>On the closed days of a calendar, jobs that name it do not run by their schedules.</p>
+        <p>Jobs that use a calendar have no scheduled runs on its closed days.</p>
         <Problem error={found.error} />
       </Head>
       {isNew && <NewCalendar known={calendars ?? []} onDone={() => setIsNew(false)} />}
@@ -58,7 +58,7 @@ function NewCalendar(props: { readonly known: readonly CalendarAnswer[]; readonl
           Name
           <input value={name} placeholder="holidays" onChange={({ target }) => setName(target.value)} />
         </label>
-        {isTaken && <p className="fault">There is a calendar of this name: change it below</p>}
+        {isTaken && <p className="fault">A calendar with this name already exists. Edit it below.</p>}
       </div>
       <Lines name={name.trim()} closed={[]} isReady={name.trim() !== '' && !isTaken} onDone={onDone}>
         <button type="button" onClick={onDone}>
@@ -77,14 +77,14 @@ function CalendarCard({ calendar }: { readonly calendar: CalendarAnswer }) {
   const remove = () => {
     setIsAsked(false);
     orders.mutate([{ method: 'DELETE', path: `/v1/calendars/${part(name)}` }], {
-      onSuccess: () => say(`${name} is deleted.`),
+      onSuccess: () => say(`${name} was deleted.`),
     });
   };
   return (
     <Card title={name} note={`changed ${clockAndZone(modifiedAt, zone)}${by === undefined ? '' : ` by ${by}`}`}>
       <MonthOf name={name} closed={closed} />
       <details>
-        <summary>Its closed days and hours</summary>
+        <summary>Closed days and hours</summary>
         <Lines key={modifiedAt} name={name} closed={closed} isReady onDone={() => undefined}>
           <Allowed to="calendar-delete">
             <button type="button" disabled={orders.isOff} onClick={() => setIsAsked(true)}>
@@ -96,7 +96,7 @@ function CalendarCard({ calendar }: { readonly calendar: CalendarAnswer }) {
       <Problem error={orders.error} />
       {isAsked && (
         <Dialog title={`Delete ${name}?`} yes="Delete" isFinal onYes={remove} onNo={() => setIsAsked(false)}>
-          <p>A calendar that jobs name stays: change these jobs first.</p>
+          <p>A calendar cannot be deleted while jobs use it. Remove it from those jobs first.</p>
         </Dialog>
       )}
     </Card>
@@ -120,7 +120,7 @@ function Lines({ name, closed, isReady, onDone, children }: LinesProps) {
   const save = () =>
     orders.mutate([{ method: 'PUT', path: `/v1/calendars/${part(name)}`, body: { closed: text.split('\n') } }], {
       onSuccess: () => {
-        say(`${name} is saved. Jobs that name it go by it within seconds.`);
+        say(`${name} was saved. The change takes effect within seconds.`);
         onDone();
       },
     });
@@ -128,7 +128,7 @@ function Lines({ name, closed, isReady, onDone, children }: LinesProps) {
     <>
       <div className="field">
         <label>
-          One on each line
+          Entries, one per line
           <textarea
             value={text}
             rows={4}
@@ -137,7 +137,7 @@ function Lines({ name, closed, isReady, onDone, children }: LinesProps) {
             onChange={({ target }) => setText(target.value)}
           />
         </label>
-        <small>Allowed: {CLOSURE}. A remark follows #.</small>
+        <small>Allowed: {CLOSURE}. Use # to add a comment.</small>
       </div>
       <Problem error={orders.error} />
       <div className="act">

@@ -26,11 +26,11 @@ export function ClusterPage() {
   const { may, isLimited } = useRights();
   const lead = (name: string) =>
     orders.mutate([{ method: 'POST', path: `/v1/cluster/transfer${query({ to: name })}` }], {
-      onSuccess: () => say(`${name} leads now.`),
+      onSuccess: () => say(`${name} is now the leader.`),
     });
   const add = (name: string) =>
     orders.mutate([{ method: 'POST', path: `/v1/cluster/servers/${part(name)}` }], {
-      onSuccess: () => say(`${name} joins, and votes once it has the log.`),
+      onSuccess: () => say(`${name} is joining and becomes a voter once it has caught up.`),
     });
   return (
     <>
@@ -39,7 +39,7 @@ export function ClusterPage() {
         <Problem error={orders.error ?? found.error} />
       </Head>
       <div className="cols">
-        <Card title="Servers" note={cluster === undefined ? '' : `term ${cluster.term}, entry ${cluster.last_index}`}>
+        <Card title="Servers" note={cluster === undefined ? '' : `term ${cluster.term}, index ${cluster.last_index}`}>
           <table className="servers">
             <thead>
               <tr>
@@ -55,8 +55,8 @@ export function ClusterPage() {
                   <td className="key">
                     <State kind={isLed ? stateOf(server) : 'next'}>{server.name}</State>
                   </td>
-                  <td className="soft">{server.is_leader ? 'leads' : ROLES[server.role]}</td>
-                  <td className="soft">{isLed ? lagOf(server, cluster?.last_index ?? 0) : 'not known now'}</td>
+                  <td className="soft">{server.is_leader ? 'leader' : ROLES[server.role]}</td>
+                  <td className="soft">{isLed ? lagOf(server, cluster?.last_index ?? 0) : 'unknown'}</td>
                   <td className="num">
                     {isLed &&
                       may('transfer') &&
@@ -67,10 +67,10 @@ export function ClusterPage() {
                           type="button"
                           className="small"
                           disabled={orders.isOff}
-                          aria-label={`Let it lead: ${server.name}`}
+                          aria-label={`Make leader: ${server.name}`}
                           onClick={() => lead(server.name)}
                         >
-                          Let it lead
+                          Make leader
                         </button>
                       )}
                   </td>
@@ -82,12 +82,12 @@ export function ClusterPage() {
                     <State kind="next">{name}</State>
                   </td>
                   <td className="soft" colSpan={2}>
-                    waits to join
+                    waiting to join
                   </td>
                   <td className="num">
                     <Allowed to="server-add">
                       <button type="button" className="small" disabled={orders.isOff} onClick={() => add(name)}>
-                        Add it
+                        Add
                       </button>
                     </Allowed>
                   </td>
@@ -111,17 +111,14 @@ function ThisServer() {
   const writes = figureOf('carillon_raft_fsync_seconds_count') ?? 0;
   const spent = figureOf('carillon_raft_fsync_seconds_sum') ?? 0;
   const rows = [
-    ['Free disk', free === undefined ? undefined : bytes(free)],
-    ['A write to disk takes', writes === 0 ? undefined : duration((spent / writes) * 1_000)],
+    ['Free disk space', free === undefined ? undefined : bytes(free)],
+    ['Mean fsync time', writes === 0 ? undefined : duration((spent / writes) * 1_000)],
     ['Memory', bytes(figureOf('process_resident_memory_bytes') ?? 0)],
-    ['Runs that wait', figureOf('carillon_pending_runs')],
-    [
-      'Certificate',
-      days === undefined ? undefined : days < 0 ? 'has expired' : `${count(Math.floor(days), 'day')} left`,
-    ],
+    ['Queued runs', figureOf('carillon_pending_runs')],
+    ['Certificate', days === undefined ? undefined : days < 0 ? 'expired' : `${count(Math.floor(days), 'day')} left`],
   ] as const;
   return (
-    <Card title={`This page comes from ${node ?? '…'}`}>
+    <Card title={`This server: ${node ?? '…'}`}>
       <table className="facts">
         <tbody>
           {rows.map(
@@ -139,7 +136,7 @@ function ThisServer() {
   );
 }
 
-const ROLES = { voter: 'votes', joining: 'joins', leaving: 'leaves', learner: 'only follows' } as const;
+const ROLES = { voter: 'voter', joining: 'joining', leaving: 'leaving', learner: 'learner' } as const;
 
 function stateOf({ alive, wounded }: Server): Kind {
   if (alive === false) return 'bad';
@@ -148,17 +145,17 @@ function stateOf({ alive, wounded }: Server): Kind {
 
 function lagOf({ alive, wounded, match_index: index }: Server, lastIndex: number): string {
   const behind = lastIndex - index;
-  if (wounded) return 'takes the state anew';
+  if (wounded) return 'recovering';
   const lag = behind <= BEHIND ? 'up to date' : `${behind.toLocaleString('en')} entries behind`;
-  return alive === false ? `away, ${lag}` : lag;
+  return alive === false ? `unreachable, ${lag}` : lag;
 }
 
 function headlineOf(cluster: Cluster): string {
-  if (cluster.leader === null) return 'No server leads now';
+  if (cluster.leader === null) return 'The cluster has no leader';
   const away = awayServers(cluster);
   return away === 0
-    ? `${cluster.leader} leads, all is well`
-    : `${cluster.leader} leads, ${count(away, 'server is', 'servers are')} away`;
+    ? `${cluster.leader} is the leader, all servers are online`
+    : `${cluster.leader} is the leader, ${count(away, 'server is', 'servers are')} unreachable`;
 }
 
 function describe({ servers, issues = [], leader }: Cluster): string {
@@ -167,11 +164,11 @@ function describe({ servers, issues = [], leader }: Cluster): string {
   const voting = servers.filter(({ role }) => role === 'voter');
   const away = voting.filter(({ alive }) => alive === false).length;
   const spare = Math.floor((voting.length - 1) / 2) - away;
-  if (voting.length === 1) return 'It is the only server: nothing is decided while it is away.';
-  if (spare === 0 && away === 0) return 'Neither server may fail: add a third.';
+  if (voting.length === 1) return 'This is the only server, so no runs start while it is down.';
+  if (spare === 0 && away === 0) return 'A two-server cluster cannot tolerate a failure. Add a third server.';
   return spare > 0
-    ? `${count(spare, away === 0 ? 'server' : 'more server')} may fail, and all goes on.`
-    : 'No other server may fail now: bring back or replace the one that is away.';
+    ? `The cluster can tolerate ${count(spare, away === 0 ? 'server failure' : 'more server failure')}.`
+    : 'The cluster cannot tolerate another failure. Restart or replace unreachable servers.';
 }
 
 function bytes(number: number): string {

@@ -85,7 +85,7 @@ function Editor({ page, first, name }: EditorProps) {
           if (result.type === 'changed') return setStored(result.stored);
           job.drop();
           const { body, warning } = result;
-          say(warning === null ? `${body.name} is stored.` : `Stored. ${warning}`);
+          say(warning === null ? `${body.name} was saved.` : `Saved. ${warning}`);
           go(`/jobs/${part(body.name)}`);
         },
       },
@@ -109,12 +109,12 @@ function Editor({ page, first, name }: EditorProps) {
           <>
             {job.isChanged ? (
               <button type="button" onClick={edit(startOver)}>
-                Start over
+                Discard changes
               </button>
             ) : (
               thrown !== undefined && (
                 <button type="button" onClick={edit(() => job.begin(thrown.base, thrown.document))}>
-                  Take back what I wrote
+                  Restore my changes
                 </button>
               )
             )}
@@ -134,13 +134,13 @@ function Editor({ page, first, name }: EditorProps) {
           </>
         }
       >
-        {isReadOnly && <p>Only an operator changes jobs, and you are signed in as a {caller.role}.</p>}
-        {job.isFromBefore && <p>You wrote this before, and have not saved it yet.</p>}
+        {isReadOnly && <p>Editing jobs requires the operator role. You are signed in as a {caller.role}.</p>}
+        {job.isFromBefore && <p>Your unsaved draft was restored.</p>}
         {isNew && check.answer?.exists === true && (
-          <p className="fault">There is a job of this name already: saving shows you both.</p>
+          <p className="fault">A job with this name already exists. Save to compare the two.</p>
         )}
         {isNew && name !== undefined && document['name'] !== '' && (
-          <p>With another name this is a new job. {name} stays as it is.</p>
+          <p>Changing the name creates a new job and leaves {name} unchanged.</p>
         )}
       </Head>
       {stored !== undefined && (

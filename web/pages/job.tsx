@@ -108,12 +108,12 @@ function When({ job, preview, delayed }: WhenProps) {
   const [first = ''] = times;
   const own = next === undefined || isSameClock(first, zone, preview.zone) ? '' : ` (${clock(first, zone)} ${zone})`;
   // Some cron expressions have descriptions that are too long to show.
-  const meaning = preview.meaning.length > MEANING_MAX ? `By ${preview.schedule}` : capital(preview.meaning);
+  const meaning = preview.meaning.length > MEANING_MAX ? `Schedule: ${preview.schedule}` : capital(preview.meaning);
   return (
     <p>
       {meaning}, {preview.zone}.{' '}
       {job.quarantine !== undefined ? null : job.disabled ? (
-        <b>Disabled: it does not run.</b>
+        <b>This job is disabled.</b>
       ) : isPaused(job) && job.paused !== null ? (
         <b>{pauseOf(job.paused, zone)}.</b>
       ) : next === undefined && delayed?.begins_at != null ? (
@@ -122,7 +122,7 @@ function When({ job, preview, delayed }: WhenProps) {
           <Link href={`/runs${query({ job: job.name, state: 'delayed' })}`}>delayed run</Link>.
         </>
       ) : next === undefined ? (
-        !TIMELESS.has(job.schedule) && 'It never comes again.'
+        !TIMELESS.has(job.schedule) && 'No future runs.'
       ) : (
         <>
           Next: <b>{next}</b>
@@ -141,7 +141,7 @@ function pauseOf(pause: NonNullable<Job['paused']>, zone: string): string {
 /** `label` is undefined if only this job is paused, and null if all jobs are. */
 function withWhom(label: string | null | undefined): string {
   if (label === undefined) return '';
-  return label === null ? ' with all jobs' : ` with all jobs of ${label}`;
+  return label === null ? ' (all jobs)' : ` (all jobs with ${label})`;
 }
 
 function Labels({ job }: { readonly job: Job }) {

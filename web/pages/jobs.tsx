@@ -25,7 +25,7 @@ const STRIP = 30;
 
 const STATES = [
   ['', 'All'],
-  ['failed,partially_failed,missed', 'Need you'],
+  ['failed,partially_failed,missed', 'Needs attention'],
   ['failed', 'Failed'],
   ['missed', 'Missed'],
   ['success', 'Succeeded'],
@@ -38,9 +38,9 @@ const HELD = [
 ] as const;
 
 const ORDERS = [
-  ['', 'by name'],
-  ['next', 'next first'],
-  ['last_error', 'last failed first'],
+  ['', 'Sort by name'],
+  ['next', 'Sort by next run'],
+  ['last_error', 'Sort by last failure'],
 ] as const;
 
 export function JobsPage() {
@@ -106,11 +106,11 @@ export function JobsPage() {
           </button>
         ))}
         {label !== '' && (
-          <button type="button" aria-label={`No longer only ${label}`} onClick={() => write('label', '')}>
+          <button type="button" aria-label={`Remove filter ${label}`} onClick={() => write('label', '')}>
             {label} ✕
           </button>
         )}
-        <select aria-label="Order" value={sort} onChange={({ target }) => write('sort', target.value)}>
+        <select aria-label="Sort order" value={sort} onChange={({ target }) => write('sort', target.value)}>
           {ORDERS.map(([name, words]) => (
             <option key={name} value={name}>
               {words}
@@ -127,17 +127,17 @@ export function JobsPage() {
                 <Allowed to="run">
                   <input
                     type="checkbox"
-                    aria-label="All jobs of this page"
+                    aria-label="Select all jobs on this page"
                     checked={names.length > 0 && names.every((name) => chosen.has(name))}
                     onChange={({ target }) => choose(names, target.checked)}
                   />
                 </Allowed>
               </th>
               <th>Name</th>
-              <th>When</th>
+              <th>Schedule</th>
               <th>Last {STRIP} outcomes</th>
-              <th>Last</th>
-              <th className="num">Next</th>
+              <th>Last run</th>
+              <th className="num">Next run</th>
             </tr>
           </thead>
           <tbody>
@@ -153,15 +153,15 @@ export function JobsPage() {
             ))}
           </tbody>
         </table>
-        {isKnown && total === 0 && <p className="soft none">No job fits. Take a filter away.</p>}
+        {isKnown && total === 0 && <p className="soft none">No matching jobs</p>}
         {found.lines > PER_PAGE && (
           <Pages page={page} total={found.lines} onTurn={(next) => write('page', String(next + 1))} />
         )}
       </section>
       {found.hasExec && (
         <p className="soft">
-          Lines run by <code>carillon exec</code> are no jobs.{' '}
-          <Link href={`/runs${query({ job: EXEC_JOB })}`}>The last of them</Link>
+          Commands run with <code>carillon exec</code> are not listed here.{' '}
+          <Link href={`/runs${query({ job: EXEC_JOB })}`}>View their runs</Link>
         </p>
       )}
     </>
@@ -173,19 +173,19 @@ function Pages(props: { readonly page: number; readonly total: number; readonly 
   return (
     <div className="pages">
       <button type="button" disabled={page === 0} onClick={() => onTurn(page - 1)}>
-        Back
+        Previous
       </button>
       <span className="soft">
         {page * PER_PAGE + 1} to {Math.min(total, (page + 1) * PER_PAGE)} of {total}
       </span>
       <button type="button" disabled={(page + 1) * PER_PAGE >= total} onClick={() => onTurn(page + 1)}>
-        On
+        Next
       </button>
     </div>
   );
 }
 
-const PARENTS: Readonly<Record<string, string>> = { missing: 'no parent', disabled: 'parent disabled' };
+const PARENTS: Readonly<Record<string, string>> = { missing: 'parent missing', disabled: 'parent disabled' };
 
 function Row(props: {
   readonly job: Job;

@@ -27,15 +27,17 @@ export function NodesPage() {
   const mayDrain = ({ Tags: tags }: Member) =>
     may('node-drain') && own !== undefined && Object.entries(own).every(([tag, value]) => tags[tag] === value);
   const drain = ({ Name: name, is_drained: isDrained }: Member) => {
-    const news = isDrained ? `${name} takes work again.` : `${name} gets no new work; what runs there goes on.`;
+    const news = isDrained
+      ? `${name} is accepting runs again.`
+      : `${name} is drained. It accepts no new runs, and running attempts continue.`;
     orders.mutate([{ method: 'POST', path: `/v1/nodes/${part(name)}/${isDrained ? 'undrain' : 'drain'}` }], {
       onSuccess: () => say(news),
     });
   };
   return (
     <>
-      <Head title={isLed ? headlineOf(members) : 'Nobody knows which nodes are there'} tab="Nodes">
-        <p>{isLed ? describe(members) : 'This is how it was when a server last led.'}</p>
+      <Head title={isLed ? headlineOf(members) : 'Node status unknown'} tab="Nodes">
+        <p>{isLed ? describe(members) : 'The cluster has no leader. This is the last known status.'}</p>
         <Problem error={orders.error ?? found.error} />
       </Head>
       <section className="card">
@@ -80,10 +82,10 @@ export function NodesPage() {
                       type="button"
                       className="small"
                       disabled={orders.isOff}
-                      aria-label={`${member.is_drained ? 'Give work to' : 'Drain'} ${member.Name}`}
+                      aria-label={`${member.is_drained ? 'Undrain' : 'Drain'} ${member.Name}`}
                       onClick={() => drain(member)}
                     >
-                      {member.is_drained ? 'Give work' : 'Drain'}
+                      {member.is_drained ? 'Undrain' : 'Drain'}
                     </button>
                   )}
                 </td>
@@ -99,14 +101,14 @@ export function NodesPage() {
 /** Lists only executors that not every node has. Older servers report none. */
 function Executors({ member: { executors = [] } }: { readonly member: Partial<Member> }) {
   const more = moreExecutors(executors);
-  return more.length === 0 ? null : <small className="soft">also runs {more.join(', ')}</small>;
+  return more.length === 0 ? null : <small className="soft">additional executors: {more.join(', ')}</small>;
 }
 
 function Load({ member: { slots, slots_used: used } }: { readonly member: Member }) {
-  if (slots === 0) return <span className="soft">takes no jobs</span>;
+  if (slots === 0) return <span className="soft">no slots</span>;
   return (
     <>
-      <meter min={0} max={slots} value={used} aria-label="Busy slots" />
+      <meter min={0} max={slots} value={used} aria-label="Slots in use" />
       <span className="soft">
         {used} of {slots}
       </span>
@@ -125,8 +127,8 @@ function stateOf({ statusText, is_drained: isDrained }: Member): Kind {
 
 function wordsOf(member: Member): string {
   const { statusText, is_drained: isDrained, drained_by: by, is_server: isServer, is_leader: isLeader } = member;
-  const what = isLeader ? 'leading server' : isServer ? 'server' : 'agent';
-  if (statusText === 'failed') return `${what}, away`;
+  const what = isLeader ? 'leader' : isServer ? 'server' : 'agent';
+  if (statusText === 'failed') return `${what}, unreachable`;
   if (statusText === 'left') return `${what}, stopped`;
   return isDrained ? `${what}, drained${by === undefined ? '' : ` by ${by}`}` : what;
 }
@@ -134,8 +136,8 @@ function wordsOf(member: Member): string {
 function headlineOf(members: readonly Member[]): string {
   if (members.length === 0) return 'Nodes';
   const away = members.filter(isAway);
-  if (away.length === 0) return `All nodes are there`;
-  return away.length === 1 ? `${away[0]?.Name} is away` : `${away.length} nodes are away`;
+  if (away.length === 0) return 'All nodes online';
+  return away.length === 1 ? `${away[0]?.Name} is unreachable` : `${away.length} nodes are unreachable`;
 }
 
 function describe(members: readonly Member[]): string {
@@ -143,6 +145,6 @@ function describe(members: readonly Member[]): string {
   const slots = alive.reduce((sum, member) => sum + member.slots, 0);
   const used = alive.reduce((sum, member) => sum + member.slots_used, 0);
   const versions = new Set(alive.map(({ version }) => version));
-  const mixed = versions.size > 1 ? ` They run ${versions.size} versions: upgrade the rest when you can.` : '';
-  return members.length === 0 ? '' : `${count(alive.length, 'node')}, ${used} of ${slots} slots busy.${mixed}`;
+  const mixed = versions.size > 1 ? ` ${versions.size} different versions are running. Upgrade the older nodes.` : '';
+  return members.length === 0 ? '' : `${count(alive.length, 'node')}, ${used} of ${slots} slots in use.${mixed}`;
 }

@@ -68,7 +68,7 @@ export function OverviewPage() {
       >
         {paused && (
           <p>
-            <b>Nothing starts by its schedule {endOfPause(paused, zone)}.</b>
+            <b>Scheduled runs are skipped {endOfPause(paused, zone)}.</b>
             {paused.by && ` Paused by ${paused.by}.`}
           </p>
         )}
@@ -120,7 +120,11 @@ function Actions({ isPaused: isHeld }: { readonly isPaused: boolean }) {
       {may('pause') &&
         !isLimited &&
         (isHeld ? (
-          <button type="button" disabled={orders.isOff} onClick={() => give('/v1/resume?all=true', 'All jobs go on.')}>
+          <button
+            type="button"
+            disabled={orders.isOff}
+            onClick={() => give('/v1/resume?all=true', 'The pause on all jobs was lifted.')}
+          >
             Resume all
           </button>
         ) : (

@@ -38,8 +38,8 @@ export function RunPage({ job, id }: { readonly job: string; readonly id: string
   const printed = useLogs(id, run && run.executions.length > TOGETHER_MAX ? execution?.node_name : undefined);
   if (found.error instanceof Refusal && found.error.status === 404) {
     return (
-      <Empty title="This run is no longer kept">
-        A job keeps its newest runs. <Link href={`/jobs/${part(job)}`}>What is there of {job}</Link>
+      <Empty title="Run not found">
+        Only a job’s most recent runs are retained. <Link href={`/jobs/${part(job)}`}>Go to {job}</Link>
       </Empty>
     );
   }
@@ -50,7 +50,9 @@ export function RunPage({ job, id }: { readonly job: string; readonly id: string
       <Head title={`${nameOf(job)}, ${time}`} actions={<Actions run={run} />}>
         <p>
           <State kind={kindOfRun(run.state)}>
-            {run.state === 'delayed' || isBetweenTries(run) ? 'Waits' : capital(wordOfRun(run.state))}
+            {run.state === 'delayed' || run.state === 'pending' || isBetweenTries(run)
+              ? 'Waiting'
+              : capital(wordOfRun(run.state))}
           </State>{' '}
           {describe(run, zone)} <Link href={`/jobs/${part(job)}`}>All runs of {nameOf(job)}</Link>
         </p>
@@ -59,7 +61,7 @@ export function RunPage({ job, id }: { readonly job: string; readonly id: string
           <p key={remark}>{remark}.</p>
         ))}
       </Head>
-      <Card title="From due to done" note={zone}>
+      <Card title="Timeline" note={zone}>
         <Steps run={run} zone={zone} shown={execution?.id} onShow={show} />
         {run.scheduled_at !== null && <InWords job={job} time={run.scheduled_at} zone={zone} />}
       </Card>
@@ -77,7 +79,7 @@ export function RunPage({ job, id }: { readonly job: string; readonly id: string
 
 /** Links to the parent runs. Builds before 0.9 did not record them. */
 function Parents({ run: { cause, parents = [] }, zone }: { readonly run: WholeRun; readonly zone: string }) {
-  if (parents.length === 0) return cause === 'parent' ? <p>It was started by its parent’s success.</p> : null;
+  if (parents.length === 0) return cause === 'parent' ? <p>Triggered by a successful run of its parent job.</p> : null;
   return (
     <p>
       After{' '}
@@ -97,7 +99,7 @@ function InWords({ job, time, zone }: { readonly job: string; readonly time: str
   if (why === undefined) return null;
   return (
     <details>
-      <summary>In words</summary>
+      <summary>Details</summary>
       <ol className="words">
         {why.steps.map(({ at, text }) => (
           <li key={at + text}>
@@ -115,15 +117,15 @@ function tellingOf({ executions }: WholeRun): Execution | undefined {
 }
 
 function describe(run: WholeRun, zone: string): string {
-  const { state, reason, why, cause, by = 'hand' } = run;
+  const { state, reason, why, cause, by } = run;
   const last = tellingOf(run);
-  const how = cause === 'hand' ? `It was started by ${by}.` : '';
+  const how = cause === 'hand' ? `Started ${by === undefined ? 'via API' : `by ${by}`}.` : '';
   if (state === 'pending' || state === 'delayed') return `${waitOf(run, zone)}. ${how}`;
   if (last === undefined)
-    return `${state === 'cancelled' ? 'before it began' : `because ${why ?? reasonWords(reason)}`}. ${how}`;
+    return `${state === 'cancelled' ? 'before it started' : `because ${why ?? reasonWords(reason)}`}. ${how}`;
   if (isBetweenTries(run))
-    return `to try again at ${clockAndZone(run.next_try_at ?? '', zone, 'second')} (try ${last.attempt} on ${last.node_name}: ${endingWords(last)}). ${how}`;
-  const tries = last.attempt > 1 ? `, try ${last.attempt}` : '';
+    return `to retry at ${clockAndZone(run.next_try_at ?? '', zone, 'second')} (attempt ${last.attempt} on ${last.node_name}: ${endingWords(last)}). ${how}`;
+  const tries = last.attempt > 1 ? `, attempt ${last.attempt}` : '';
   return `${state === 'succeeded' || last.outcome === null ? '' : `(${why ?? endingWords(last)}) `}on ${last.node_name}${tries}. ${how}`;
 }
 
@@ -138,7 +140,7 @@ function remarksOn({
     progress === undefined ? [] : [`On ${node}: ${progressText(progress)}`],
   );
   const held = executions.flatMap(({ node_name: node, waits_for: holder }) =>
-    holder === undefined ? [] : [`On ${node} ${holderWords(holder)}: “Stop” ends the run`],
+    holder === undefined ? [] : [`On ${node} ${holderWords(holder)}. Use “Stop” to cancel the run`],
   );
   return [
     ...(updater === undefined ? [] : [`Updated by ${updater}`]),

@@ -36,17 +36,17 @@ const AGAIN_MAX = 1_000;
 
 const STATES = [
   ['', 'All'],
-  [OPEN, 'Open'],
-  ['delayed', 'Later'],
+  [OPEN, 'Active'],
+  ['delayed', 'Delayed'],
   ['failed,partially-failed', 'Failed'],
   ['missed', 'Missed'],
-  ['cancelled', 'Stopped'],
+  ['cancelled', 'Cancelled'],
   ['succeeded', 'Succeeded'],
 ] as const satisfies readonly (readonly [string, string])[];
 
 const GROUPS = [
-  ['', 'Each run'],
-  ['job', 'One line a job'],
+  ['', 'All runs'],
+  ['job', 'Latest per job'],
 ] as const satisfies readonly (readonly [string, string])[];
 
 export function RunsPage() {
@@ -77,14 +77,14 @@ export function RunsPage() {
         <Choice label="State" values={STATES} value={state} onChange={(value) => write('state', value)} />
         {job === '' && (
           <>
-            <Choice label="Lines" values={GROUPS} value={group} onChange={(value) => write('group', value)} />
-            <Search field="q" text="Part of a job’s name" />
+            <Choice label="Grouping" values={GROUPS} value={group} onChange={(value) => write('group', value)} />
+            <Search field="q" text="Job name" />
           </>
         )}
-        <Search field="node" text="Name of a node" />
-        <Search field="key" text="Key of a run" />
+        <Search field="node" text="Node name" />
+        <Search field="key" text="Run key" />
         <span className="times-filter">
-          <TimeFilter field="from" text="Ended from" zone={zone} />
+          <TimeFilter field="from" text="Finished from" zone={zone} />
           <TimeFilter field="until" text="to" zone={zone} />
         </span>
       </div>
@@ -101,12 +101,12 @@ export function RunsPage() {
           <table className="history">
             <thead>
               <tr>
-                <th>{headOfTimes('Due', zone)}</th>
+                <th>{headOfTimes('Scheduled', zone)}</th>
                 <th>Job</th>
                 <th>Outcome</th>
-                <th className="wide">Where and why</th>
-                <th className="num">Took</th>
-                <th className="num">Ended</th>
+                <th className="wide">Details</th>
+                <th className="num">Duration</th>
+                <th className="num">Finished</th>
               </tr>
             </thead>
             <tbody>
@@ -119,15 +119,15 @@ export function RunsPage() {
         {found.data !== undefined && runs.length === 0 && (
           <p className="soft none">
             {next !== null
-              ? 'None of the newest runs fits. One line a job finds those of rare jobs.'
+              ? 'No matches among the most recent runs. Choose “Latest per job” to find jobs that run rarely.'
               : isFiltered
-                ? 'No run fits. Take a filter away.'
-                : 'Nothing ran yet.'}
+                ? 'No matching runs'
+                : 'No runs yet'}
           </p>
         )}
         {hasMore && found.data !== undefined && (
           <button type="button" className="older" onClick={() => write('page', String(Math.min(PAGES_MAX, pages * 2)))}>
-            Show older ones
+            Show older
           </button>
         )}
       </section>
@@ -153,7 +153,7 @@ function RunAgain({ path, count, onDone }: RunAgainProps) {
         disabled={orders.isOff}
         onClick={() => orders.mutate([{ method: 'POST', path }], { onSuccess: onDone })}
       >
-        {count === 1 ? 'Run this one again' : `Run these ${count} again`}
+        {count === 1 ? 'Replay this run' : `Replay these ${count} runs`}
       </button>
       <Problem error={orders.error} />
     </p>

@@ -51,10 +51,10 @@ export function UpcomingPage() {
       <Head
         title={
           !isLed
-            ? 'Nothing starts now'
+            ? 'No runs can start without a leader'
             : next === undefined
               ? 'Nothing is due soon'
-              : `The next start is ${fromNow(next.at, nowMs)}`
+              : `The next run starts ${fromNow(next.at, nowMs)}`
         }
         tab="Upcoming"
         actions={
@@ -65,18 +65,18 @@ export function UpcomingPage() {
       >
         <p>
           {next === undefined
-            ? 'Jobs that have a schedule stand here.'
+            ? 'Scheduled jobs appear here.'
             : `${isLed ? '' : 'Due next: '}${next.jobs.slice(0, 3).join(', ')}, ${clockAndZone(next.at, zone)}.`}
         </p>
       </Head>
       <ScoreCard jobs={names.slice(0, 12)} nexts={soon.nexts} zone={zone} span={SPAN} hasPast={false} />
       <StartsCard zone={zone} span={SPAN} hasPast={false} />
       <Card
-        title="One after another"
+        title="Next runs"
         note={
           soon.total === undefined
             ? ''
-            : `${isMine(zone) ? '' : `${zone}, `}of the ${count(names.length, 'job')} that come first`
+            : `${isMine(zone) ? '' : `${zone}, `}for the ${count(names.length, 'job')} due first`
         }
         hold={hold}
       >

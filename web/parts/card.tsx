@@ -56,7 +56,7 @@ export function Empty({ title, children }: { readonly title: string; readonly ch
 /** Shows the error of a failed request, if any. */
 export function Problem({ error }: { readonly error: unknown }) {
   if (error === null || error === undefined) return null;
-  const text = error instanceof Refusal ? error.message : 'the server did not answer: try again in a moment';
+  const text = error instanceof Refusal ? error.message : 'The server did not respond. Try again in a moment.';
   return (
     <p className="fault" role="alert">
       {text}

@@ -62,8 +62,8 @@ export function ChainCard({ name }: { readonly name: string }) {
   const hasChoice = arrows.some(({ isOneEnough }) => isOneEnough);
   return (
     <Card
-      title="What starts what"
-      {...(more === 0 ? {} : { note: `the nearest ${JOBS_MAX} jobs, and ${count(more, 'more', 'more')}` })}
+      title="Dependencies"
+      {...(more === 0 ? {} : { note: `nearest ${JOBS_MAX} jobs, ${count(more, 'more', 'more')} not shown` })}
     >
       <div className="chain" ref={box}>
         <svg
@@ -87,7 +87,7 @@ export function ChainCard({ name }: { readonly name: string }) {
           ))}
         </ol>
       </div>
-      {hasChoice && <p className="soft any">Dashed: the first of them is enough.</p>}
+      {hasChoice && <p className="soft any">Dashed lines: any one parent triggers the job.</p>}
     </Card>
   );
 }
@@ -103,7 +103,7 @@ function ChainJob({ name, job, line }: ChainJobProps) {
     return (
       <>
         <b>{name}</b>
-        <small>there is no such job</small>
+        <small>job not found</small>
       </>
     );
   const last = line && notesOf({ ...line, next: [] }, Date.now()).at(-1);

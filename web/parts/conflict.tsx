@@ -21,29 +21,29 @@ export function Conflict({ versions, isNew, isGone, onSave, onBack }: ConflictPr
   const box = useRef<HTMLElement>(null);
   useEffect(() => box.current?.focus(), []);
   const title = isGone
-    ? `${name} was deleted while you wrote`
+    ? `${name} was deleted while you were editing it`
     : isNew
-      ? `There is a job ${name} already`
-      : `Somebody else has changed ${name} since you opened it`;
+      ? `A job named ${name} already exists`
+      : `${name} was changed while you were editing it`;
   return (
     <section className="card conflict" role="alertdialog" aria-label={title} tabIndex={-1} ref={box}>
       <h2>{title}</h2>
       {isGone ? (
-        <p>Nothing is saved yet. You can make it again as you wrote it.</p>
+        <p>Your changes have not been saved. You can recreate the job with them.</p>
       ) : differences.length === 0 ? (
-        <p>Both versions say the same.</p>
+        <p>The two versions are identical.</p>
       ) : (
         <>
           <p>
-            Nothing is saved yet. {count(differences.length, 'field differs', 'fields differ')}: choose what counts, and
-            save.
+            Your changes have not been saved. {count(differences.length, 'field differs', 'fields differ')}. Choose
+            which values to keep.
           </p>
           <table>
             <thead>
               <tr>
                 <th>Field</th>
                 <th>Yours</th>
-                <th>Stored now</th>
+                <th>Current</th>
               </tr>
             </thead>
             <tbody>
@@ -84,7 +84,7 @@ export function Conflict({ versions, isNew, isGone, onSave, onBack }: ConflictPr
           className="main"
           onClick={() => onSave(isGone ? versions.mine : mergeOf(versions, differences.filter(isMine)))}
         >
-          {isGone ? 'Make it again' : isNew ? `Replace ${name}` : 'Save this'}
+          {isGone ? 'Recreate job' : isNew ? `Replace ${name}` : 'Save selection'}
         </button>
       </div>
     </section>
@@ -92,6 +92,6 @@ export function Conflict({ versions, isNew, isGone, onSave, onBack }: ConflictPr
 }
 
 function textOf(value: unknown): string {
-  if (value === undefined) return 'nothing';
+  if (value === undefined) return 'not set';
   return typeof value === 'string' ? value : JSON.stringify(value, null, isDocument(value) ? 2 : 0);
 }

@@ -20,13 +20,13 @@ export function Durations({ runs }: { readonly runs: readonly ListedRun[] }) {
   const [median, most] = [sorted[Math.floor(sorted.length / 2)] ?? 0, Math.max(1, sorted.at(-1) ?? 1)];
   const y = (ms: number) => HEIGHT - 10 - (ms / most) * (HEIGHT - 24);
   return (
-    <Card title="How long it takes" note={`half in ${duration(median)}`}>
+    <Card title="Duration" note={`median ${duration(median)}`}>
       <div ref={box}>
         <svg
           width={width}
           height={HEIGHT}
           role="img"
-          aria-label={`From ${duration(sorted[0] ?? 0)} to ${duration(most)}, half of them in ${duration(median)}`}
+          aria-label={`From ${duration(sorted[0] ?? 0)} to ${duration(most)}, median ${duration(median)}`}
         >
           <path className="grid" d={`M0 ${HEIGHT - 2}H${width}M0 ${y(median)}H${width}`} />
           {points.map(({ run, tookMs }, at) => (

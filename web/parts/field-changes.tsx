@@ -21,11 +21,11 @@ export function FieldChanges({ changes, isWhole = false }: FieldChangesProps) {
         <div key={field}>
           <dt>{field.replace(/^executor_config\./, '')}</dt>
           {secret === true ? (
-            <dd className="soft">has changed; the values may be secret</dd>
+            <dd className="soft">changed (values hidden because they may be secret)</dd>
           ) : (
             <dd>
               {isSet(before) && <del>{textOf(before)}</del>}
-              {isSet(after) ? <ins>{textOf(after)}</ins> : <span className="soft">nothing</span>}
+              {isSet(after) ? <ins>{textOf(after)}</ins> : <span className="soft">not set</span>}
             </dd>
           )}
         </div>

@@ -127,7 +127,7 @@ function useHits(text: string): readonly Hit[] {
     ...named.map(({ name, displayname, owner }) => ({
       href: `/jobs/${part(name)}`,
       text: name,
-      what: displayname || (owner === '' ? 'job' : `job of ${owner}`),
+      what: displayname || (owner === '' ? 'job' : `job owned by ${owner}`),
     })),
     ...nodes.map(({ Name: name }) => ({ href: `/runs${query({ node: name })}`, text: name, what: 'node' })),
   ];

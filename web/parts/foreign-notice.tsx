@@ -6,7 +6,7 @@ export function ForeignNotice() {
   if (reason === undefined) return null;
   return (
     <p className="away" role="alert">
-      Nothing can be changed from here: {reason}.
+      Changes are disabled: {reason}.
     </p>
   );
 }

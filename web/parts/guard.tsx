@@ -18,7 +18,7 @@ export class Guard extends Component<{ readonly children: ReactNode }, State> {
     if (fault === undefined) return this.props.children;
     return (
       <Empty title="This page cannot be shown">
-        The cluster goes on, and the menu leads to the other pages. A newer browser may help: {fault}
+        The cluster is not affected. Try another page or a newer browser. Details: {fault}
       </Empty>
     );
   }

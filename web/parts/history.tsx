@@ -65,18 +65,18 @@ export function History({ job, isExplained, line, runs, executions, zone }: Hist
       ? `${clock(atMs, zone, precision)} to ${clock(lastMs, zone, precision)}`
       : clock(atMs, zone, precision);
   return (
-    <Card title="Each time and what became of it" note="newest first">
+    <Card title="Run history" note="newest first">
       {line !== undefined &&
         rows.length === 0 &&
-        (isExplained ? <p className="soft">It has not run yet.</p> : <WhyNow job={job} zone={zone} />)}
+        (isExplained ? <p className="soft">No runs yet</p> : <WhyNow job={job} zone={zone} />)}
       {rows.length > 0 && (
         <table className="history">
           <thead>
             <tr>
-              <th>{headOfTimes('Due', zone)}</th>
+              <th>{headOfTimes('Scheduled', zone)}</th>
               <th>Outcome</th>
-              <th className="wide">Why</th>
-              <th className="num">Took</th>
+              <th className="wide">Details</th>
+              <th className="num">Duration</th>
             </tr>
           </thead>
           <tbody>
@@ -101,7 +101,7 @@ export function History({ job, isExplained, line, runs, executions, zone }: Hist
       )}
       {rows.length > shown && (
         <button type="button" className="older" onClick={() => setShown(shown + 50)}>
-          Show older ones
+          Show older
         </button>
       )}
     </Card>
@@ -127,7 +127,7 @@ function rowOfRun(run: ListedRun, attempts: readonly Execution[], zone: string):
   const kind = kindOfRun(run.state);
   const cause =
     run.cause === 'backfill' && run.scheduled_at !== null
-      ? `makes up for ${clockAndZone(run.scheduled_at, zone)}`
+      ? `backfill for ${clockAndZone(run.scheduled_at, zone)}`
       : CAUSES[run.cause];
   const atMs = Date.parse(run.begins_at ?? run.created_at);
   return {
@@ -145,9 +145,8 @@ function rowOfRun(run: ListedRun, attempts: readonly Execution[], zone: string):
 }
 
 function why(kind: Kind, attempts: readonly Execution[]): string {
-  if (kind !== 'bad')
-    return attempts.length > 1 && attempts.some(({ attempt }) => attempt > 1) ? 'after another try' : '';
+  if (kind !== 'bad') return attempts.length > 1 && attempts.some(({ attempt }) => attempt > 1) ? 'after a retry' : '';
   const failed = attempts.find(({ outcome }) => outcome !== null && outcome !== 'succeeded');
   if (failed === undefined) return '';
-  return `${endingWords(failed)} on ${failed.node_name}${failed.attempt > 1 ? `, try ${failed.attempt}` : ''}`;
+  return `${endingWords(failed)} on ${failed.node_name}${failed.attempt > 1 ? `, attempt ${failed.attempt}` : ''}`;
 }

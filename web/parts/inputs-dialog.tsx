@@ -15,7 +15,7 @@ export function InputsDialog({ job, inputs, onRun, onNo }: InputsDialogProps) {
   const [typed, setTyped] = useState<Readonly<Record<string, string>>>({});
   const missing = Object.entries(inputs).filter(([name, own]) => own.default === undefined && !typed[name]);
   return (
-    <Dialog title={`Run ${job} with`} yes="Run" isReady={missing.length === 0} onYes={() => onRun(typed)} onNo={onNo}>
+    <Dialog title={`Run ${job}`} yes="Run" isReady={missing.length === 0} onYes={() => onRun(typed)} onNo={onNo}>
       {Object.entries(inputs).map(([name, own]) => (
         <InputField
           key={name}
@@ -51,7 +51,7 @@ function InputField({ name, input, value, onChange }: InputFieldProps) {
         />
       ) : (
         <select id={id} value={value} onChange={({ target }) => onChange(target.value)}>
-          {input.default === undefined && <option value="">choose …</option>}
+          {input.default === undefined && <option value="">Select …</option>}
           {allowed.map((one) => (
             <option key={String(one)}>{String(one)}</option>
           ))}

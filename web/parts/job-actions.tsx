@@ -68,9 +68,9 @@ export function JobActions({ job }: { readonly job: Job }) {
     });
   };
   const makeUp = (times: readonly string[]) => {
-    const what = count(times.length, 'past time');
+    const what = count(times.length, 'run');
     setAsked(undefined);
-    say(`${what} of ${job.name}: the first begins now.`);
+    say(`Backfill of ${job.name} started (${what}).`);
     const each = times.map((time) => ({
       method: 'POST' as const,
       path: `${path}/run?wait=false`,
@@ -79,8 +79,8 @@ export function JobActions({ job }: { readonly job: Job }) {
     }));
     // Use the promise, because the user may have left the page by then.
     madeUp.mutateAsync(each).then(
-      () => say(`${what} of ${job.name}: all have run.`),
-      (error: Error) => say(`${what} of ${job.name}: ${error.message}`),
+      () => say(`Backfill of ${job.name} finished (${what}).`),
+      (error: Error) => say(`Backfill of ${job.name} failed: ${error.message}`),
     );
   };
   const label = job.paused?.label;
@@ -106,7 +106,7 @@ export function JobActions({ job }: { readonly job: Job }) {
             </button>
           )}
           <button type="button" disabled={isBusy} onClick={() => give(stopRuns)}>
-            Stop its runs
+            Stop active runs
           </button>
           <Allowed to="enable">
             <button type="button" disabled={isBusy} onClick={() => give(job.disabled ? enableJob : disableJob)}>
@@ -115,10 +115,10 @@ export function JobActions({ job }: { readonly job: Job }) {
           </Allowed>
           {documentStartsBy(job).isScheduled && (
             <button type="button" disabled={isBusy || isMakingUp} onClick={() => setAsked('make-up')}>
-              Make up for past times …
+              Backfill …
             </button>
           )}
-          {may('put') && <Link href={`/new${query({ from: job.name })}`}>Copy</Link>}
+          {may('put') && <Link href={`/new${query({ from: job.name })}`}>Duplicate</Link>}
           <Allowed to="delete">
             <button type="button" className="final" disabled={isBusy} onClick={() => setAsked(job)}>
               Delete …
@@ -166,7 +166,7 @@ export function JobActions({ job }: { readonly job: Job }) {
           onNo={() => setAsked(undefined)}
           onYes={() => give(deleteVersion(asked), () => go('/jobs'))}
         >
-          <p>Its schedule ends and its history goes. What runs now goes on to its end.</p>
+          <p>This deletes the job and its run history. Running attempts are allowed to finish.</p>
         </Dialog>
       )}
     </>

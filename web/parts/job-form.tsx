@@ -19,7 +19,7 @@ const EXAMPLES = [
   ['@every 5m', 'every 5 minutes'],
   ['0 * * * *', 'hourly'],
   ['0 3 * * *', 'daily at 3:00'],
-  ['0 6 * * 1-5', 'workdays at 6:00'],
+  ['0 6 * * 1-5', 'weekdays at 6:00'],
 ] as const;
 
 const KINDS = Object.entries<ExecutorKind>(EXECUTORS)
@@ -27,23 +27,23 @@ const KINDS = Object.entries<ExecutorKind>(EXECUTORS)
   .map(([name, { label }]) => [name, label] as const);
 
 const BACKGROUND = [
-  ['leave', 'live on'],
-  ['end', 'end with it'],
-  ['wait', 'keep the run going while they hold its output'],
+  ['leave', 'leave running'],
+  ['end', 'terminate'],
+  ['wait', 'wait until they close the output'],
 ] as const;
 
 const ON_CLOSED = [
-  ['skip', 'skip the time'],
+  ['skip', 'skip the run'],
   ['next', 'run on the next open day'],
-  ['previous', 'on the one before'],
+  ['previous', 'run on the previous open day'],
 ] as const;
 
 const CONCURRENCY = [
   ['allow', 'run both'],
-  ['forbid', 'skip the time'],
-  ['queue', 'wait for its end'],
-  ['queue-all', 'wait, runs by hand too'],
-  ['replace', 'stop it'],
+  ['forbid', 'skip the new run'],
+  ['queue', 'queue the new run'],
+  ['queue-all', 'queue manual runs too'],
+  ['replace', 'replace it'],
 ] as const;
 
 interface JobFormProps {
@@ -57,7 +57,7 @@ export function JobForm({ isNew, onExecutor }: JobFormProps) {
   return (
     <>
       <section className="card">
-        <h2>When</h2>
+        <h2>Scheduling</h2>
         {isNew && (
           <TextField
             label="Name"
@@ -70,7 +70,7 @@ export function JobForm({ isNew, onExecutor }: JobFormProps) {
           label="Schedule"
           path="schedule"
           placeholder="0 3 * * *"
-          hint="Five fields of cron, six with seconds, or @every 5m."
+          hint="A cron expression (five fields, or six with seconds) or an interval such as @every 5m."
         />
         <div className="examples">
           {EXAMPLES.map(([schedule, text]) => (
@@ -80,14 +80,14 @@ export function JobForm({ isNew, onExecutor }: JobFormProps) {
           ))}
         </div>
         <ParentsField />
-        <TextField label="Zone" path="timezone" placeholder="the cluster’s" known={ZONES} />
+        <TextField label="Time zone" path="timezone" placeholder="cluster default" known={ZONES} />
         <CalendarsField />
         <NextTimes />
       </section>
       <section className="card">
-        <h2>What</h2>
+        <h2>Execution</h2>
         <Choice
-          label="What it does"
+          label="Executor"
           values={KINDS}
           value={executor}
           onChange={(next) => next !== executor && onExecutor(next)}
@@ -98,54 +98,54 @@ export function JobForm({ isNew, onExecutor }: JobFormProps) {
         {executor === 'shell' && (
           <>
             <TextField
-              label="Variables"
+              label="Environment variables"
               path="env"
               format={VARIABLES}
               placeholder="LEVEL=full"
-              hint="One on each line."
+              hint="One per line."
             />
             <div className="pair">
-              <CheckField label="Fails if any part of a pipe fails" path="pipefail" />
-              <TextField label="Processes at once" path="processes" format={NUMBER} placeholder="1024" />
+              <CheckField label="Fail if any command in a pipeline fails" path="pipefail" />
+              <TextField label="Process limit" path="processes" format={NUMBER} placeholder="1024" />
             </div>
-            <ChoiceField
-              label="Processes that it leaves running"
-              path="background"
-              values={BACKGROUND}
-              standard="leave"
-            />
+            <ChoiceField label="Background processes" path="background" values={BACKGROUND} standard="leave" />
           </>
         )}
         <TextField
-          label="Ended after"
+          label="Timeout"
           path="timeout"
           format={DURATION}
           placeholder="no limit"
-          hint="Such as 30s or 2h."
+          hint="For example, 30s or 2h."
         />
       </section>
       <section className="card">
-        <h2>Where, and what if</h2>
+        <h2>Placement and policies</h2>
         <div className="pair">
           <TextField
-            label="On nodes with"
+            label="Node tags"
             path="tags"
             format={LABELS}
             placeholder="role=web"
-            hint="Nothing: any node."
+            hint="Leave empty to run on any node."
           />
           <TextField
-            label="On how many at once"
+            label="Number of nodes"
             path="targets"
             format={NUMBER}
             known={['1', 'all']}
-            placeholder="the cluster’s"
+            placeholder="cluster default"
           />
         </div>
-        <ChoiceField label="If the last run still goes on" path="concurrency" values={CONCURRENCY} standard="allow" />
+        <ChoiceField
+          label="If the previous run is still active"
+          path="concurrency"
+          values={CONCURRENCY}
+          standard="allow"
+        />
         <div className="pair">
-          <TextField label="Tries after a failure" path="retries" format={NUMBER} placeholder="0" />
-          <TextField label="Who looks after it" path="owner" />
+          <TextField label="Retries" path="retries" format={NUMBER} placeholder="0" />
+          <TextField label="Owner" path="owner" />
         </div>
         <TextField label="Labels" path="metadata" format={LABELS} placeholder="team=shop" />
       </section>
@@ -161,14 +161,14 @@ function CalendarsField() {
   return (
     <>
       <TextField
-        label="Not on closed days of"
+        label="Calendars"
         path="calendars"
         format={NAMES}
         placeholder="no calendar"
         known={calendars.map(({ name }) => name)}
         hint={
           <>
-            <Link href="/calendars">Calendars</Link> list closed days and hours.
+            <Link href="/calendars">Calendars</Link> define the days and hours when the job does not run.
           </>
         }
       />
@@ -192,7 +192,7 @@ function OtherFields() {
         open={isOpen || stated.length > 0 || isWrong}
         onToggle={({ currentTarget }) => setIsOpen(currentTarget.open)}
       >
-        <summary>All other fields</summary>
+        <summary>Advanced settings</summary>
         {fields.map((field) => {
           const { json: path, kind } = field;
           const common = { path, label: path, hint: meaningOf(field) };
@@ -208,7 +208,7 @@ function OtherFields() {
               />
             );
           const zone = timing?.zone;
-          const clocks = `by the clocks of ${zone ?? 'the job’s zone'}`;
+          const clocks = `time zone: ${zone ?? 'same as the job'}`;
           const hint = kind.type === 'RFC 3339' ? `${common.hint}; ${clocks}` : common.hint;
           return (
             <TextField

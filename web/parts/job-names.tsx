@@ -13,7 +13,7 @@ export function JobNames({ names, hidden }: JobNamesProps) {
       {seen.length > 0 && <p>{seen.join(', ')}</p>}
       {hidden.length > 0 && (
         <p className="hidden-jobs">
-          <b>Not in the list now:</b> {hidden.join(', ')}
+          <b>Selected but not shown:</b> {hidden.join(', ')}
         </p>
       )}
     </div>

@@ -64,7 +64,7 @@ export function JobOrders({ names, shown, onChoose }: JobOrdersProps) {
   return (
     <>
       {names.length > 0 && (
-        <div className="orders" role="toolbar" aria-label="Chosen jobs" aria-busy={orders.isPending}>
+        <div className="orders" role="toolbar" aria-label="Selected jobs" aria-busy={orders.isPending}>
           <b>{what}</b>
           {SIMPLE.filter(([, , , act]) => may(act)).map(([text, order, question]) => (
             <button
@@ -90,7 +90,7 @@ export function JobOrders({ names, shown, onChoose }: JobOrdersProps) {
             </button>
           </Allowed>
           <button type="button" onClick={() => onChoose([])}>
-            Choose none
+            Clear selection
           </button>
           {(names.length > 1 || hidden.length > 0) && list}
         </div>
@@ -112,7 +112,7 @@ export function JobOrders({ names, shown, onChoose }: JobOrdersProps) {
           onYes={() => give(deleteJob)}
         >
           {list}
-          <p>Schedules end and history goes. What runs now goes on to its end.</p>
+          <p>Run history is deleted too. Running attempts are allowed to finish.</p>
         </Dialog>
       )}
       {typeof asked === 'object' && (

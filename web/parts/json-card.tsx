@@ -18,8 +18,8 @@ export function JsonCard({ text, isReadOnly, onText, problem, faults, warnings }
   return (
     <section className="card json">
       <div className="row">
-        <h2>The same as JSON</h2>
-        <small>all fields, as the API takes them</small>
+        <h2>JSON</h2>
+        <small>the full definition, in API format</small>
       </div>
       <textarea
         aria-label="The job as JSON"
@@ -41,7 +41,7 @@ export function JsonCard({ text, isReadOnly, onText, problem, faults, warnings }
         ))}
       </div>
       <details>
-        <summary>What fields there are</summary>
+        <summary>Field reference</summary>
         <dl>
           {DOCUMENT_FIELDS.map((field) => (
             <div key={field.json}>

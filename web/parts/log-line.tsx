@@ -19,7 +19,7 @@ export function LogLine({ line, hasFailed, isLinked, onLink }: LogLineProps) {
   if (missingBytes !== undefined)
     return (
       <span className="gap">
-        {missingBytes.toLocaleString('en')} bytes that stood here are not kept: the job’s keep_output says how many are.
+        {missingBytes.toLocaleString('en')} bytes omitted. The job’s keep_output sets how much output is retained.
       </span>
     );
   const more = raw.length - SHOWN_MAX;
@@ -33,7 +33,7 @@ export function LogLine({ line, hasFailed, isLinked, onLink }: LogLineProps) {
           // biome-ignore lint/suspicious/noArrayIndexKey: segments have no ID and no state.
           <Piece key={at} {...piece} />
         ))}
-        {more > 0 && <i> … and {more.toLocaleString('en')} characters, which the download has</i>}
+        {more > 0 && <i> … {more.toLocaleString('en')} more characters in the download</i>}
       </span>
     </span>
   );

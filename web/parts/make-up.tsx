@@ -15,9 +15,9 @@ const MISSED_MAX = 1_000;
 
 /** Kinds of skipped times that the user can opt to include. */
 const KINDS = [
-  ['paused', 'that a pause has skipped'],
-  ['restored', 'between a backup and its restore, which may have run'],
-  ['skipped', 'that were skipped for another reason'],
+  ['paused', 'skipped during a pause'],
+  ['restored', 'between a backup and its restore, which may already have run'],
+  ['skipped', 'skipped for other reasons'],
 ] as const;
 type Kind = (typeof KINDS)[number][0];
 
@@ -43,15 +43,15 @@ export function MakeUpDialog({ job, onYes, onNo }: MakeUpDialogProps) {
   const [first, last] = [times[0], times.at(-1)];
   return (
     <Dialog
-      title={`Make up for past times of ${job.name}?`}
-      yes={times.length === 0 ? 'Run' : `Run ${count(times.length, 'time')}`}
+      title={`Backfill ${job.name}?`}
+      yes={times.length === 0 ? 'Start' : `Start ${count(times.length, 'run')}`}
       isReady={found.isKnown && times.length > 0}
       onYes={() => onYes(times)}
       onNo={onNo}
     >
       <p>
-        It runs once for each, one after another, behind all other work, as long as this tab is open. Times are by the
-        clocks of {zone}.
+        The job runs once for each scheduled time, in sequence and behind all other work. Keep this tab open until the
+        backfill finishes. Times are in {zone}.
       </p>
       <div className="pair">
         <label>
@@ -65,7 +65,7 @@ export function MakeUpDialog({ job, onYes, onNo }: MakeUpDialogProps) {
       </div>
       <label className="check">
         <input type="checkbox" checked={isMissingOnly} onChange={({ target }) => setIsMissingOnly(target.checked)} />
-        Only times at which it did not run
+        Only missed times
       </label>
       {KINDS.filter(([kind]) => isMissingOnly && (also.includes(kind) || missed.others[kind] > 0)).map(
         ([kind, which]) => (
@@ -77,18 +77,19 @@ export function MakeUpDialog({ job, onYes, onNo }: MakeUpDialogProps) {
                 setAlso([...also.filter((one) => one !== kind), ...(target.checked ? [kind] : [])])
               }
             />
-            Also times {which}
+            Include times {which}
             {also.includes(kind) ? '' : ` (${missed.others[kind]})`}
           </label>
         ),
       )}
       <p role="status">
         {!found.isKnown
-          ? 'Looking …'
+          ? 'Loading …'
           : first === undefined || last === undefined
-            ? 'There is no such time.'
-            : `${first === last ? 'It is' : 'From'} ${clock(first, zone, precision)}${first === last ? '' : ` to ${clock(last, zone, precision)}`}, ${zone}.`}
-        {found.hasMore && ` These are the ${isMissingOnly ? 'last' : 'first'} ${times.length}: do the rest after them.`}
+            ? 'No matching times.'
+            : `${first === last ? 'At' : 'From'} ${clock(first, zone, precision)}${first === last ? '' : ` to ${clock(last, zone, precision)}`}, ${zone}.`}
+        {found.hasMore &&
+          ` This covers only the ${isMissingOnly ? 'last' : 'first'} ${times.length}. Backfill the rest afterwards.`}
       </p>
       <Problem error={found.error} />
     </Dialog>

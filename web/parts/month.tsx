@@ -4,7 +4,7 @@ import { daysOf, type Month, monthAfter, notedDays } from '../month.ts';
 import { localOf, useZone } from '../time.ts';
 
 const WEEKDAYS = ['Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat', 'Sun'];
-const STATES = { open: 'open', closed: 'closed', partly: 'closed for some hours' };
+const STATES = { open: 'open', closed: 'closed', partly: 'partly closed' };
 
 export function MonthOf({ name, closed }: { readonly name: string; readonly closed: readonly string[] }) {
   const today = localOf(Date.now(), useZone()).slice(0, 10);
@@ -19,15 +19,15 @@ export function MonthOf({ name, closed }: { readonly name: string; readonly clos
   return (
     <div className="month">
       <div className="turn">
-        <button type="button" className="small" aria-label={`The month before, of ${name}`} onClick={() => step(-1)}>
+        <button type="button" className="small" aria-label={`Previous month: ${name}`} onClick={() => step(-1)}>
           ‹
         </button>
         <b aria-live="polite">{title}</b>
-        <button type="button" className="small" aria-label={`The month after, of ${name}`} onClick={() => step(1)}>
+        <button type="button" className="small" aria-label={`Next month: ${name}`} onClick={() => step(1)}>
           ›
         </button>
       </div>
-      <ol aria-label={`${title} of ${name}`}>
+      <ol aria-label={`${name}, ${title}`}>
         {WEEKDAYS.map((weekday) => (
           <li key={weekday} className="weekday" aria-hidden="true">
             {weekday}

@@ -63,31 +63,31 @@ export function NeedsCard(props: {
   ];
   const emptyText =
     useStaleness() === null
-      ? 'Nothing. What fails, is missed or late stands here.'
-      : 'Nothing that this server knows of. Its data is out of date.';
+      ? 'Nothing needs attention. Failed, missed and late runs appear here.'
+      : 'No known problems, but this server’s data is out of date.';
   const mended = items.filter(isMended);
   const others = items.filter((item) => !item.is_lasting && !isMended(item));
   const most = isWhole ? Number.POSITIVE_INFINITY : SHOWN_MAX;
   const left = isWhole ? Number.POSITIVE_INFINITY : Math.max(0, MENDED_MAX - needs.length);
   const hidden = Math.max(0, needs.length - most) + Math.max(0, mended.length + others.length - left);
   return (
-    <Card title="Needs you" note={since} hold={hold}>
+    <Card title="Needs attention" note={since} hold={hold}>
       {ofCluster !== undefined && (
-        <Need kind="bad" {...ofCluster} action={<Way href="/cluster" label="Look at the cluster" />} />
+        <Need kind="bad" {...ofCluster} action={<Way href="/cluster" label="View the cluster" />} />
       )}
       {failures === undefined && <Problem error={error} />}
       {needs.length === 0 && ofCluster === undefined && error === null && (
-        <p className="soft">{failures === undefined ? 'Looking …' : emptyText}</p>
+        <p className="soft">{failures === undefined ? 'Loading …' : emptyText}</p>
       )}
       {needs.slice(0, most)}
-      <Before title="Failed, and went well since" failures={mended.slice(0, left)} />
-      <Before title="Failed, and runs no more" failures={others.slice(0, Math.max(0, left - mended.length))} />
+      <Before title="Failed, then recovered" failures={mended.slice(0, left)} />
+      <Before title="Failed, no longer active" failures={others.slice(0, Math.max(0, left - mended.length))} />
       {hidden > 0 && (
         <button type="button" className="older" onClick={() => setIsWhole(true)}>
           Show {hidden} more
         </button>
       )}
-      {isCut && hidden === 0 && <p className="soft">There may be more: choose a shorter time.</p>}
+      {isCut && hidden === 0 && <p className="soft">The list may be incomplete. Choose a shorter period.</p>}
     </Card>
   );
 }
@@ -120,9 +120,9 @@ function Waits({ run }: { readonly run: ListedRun }) {
   return (
     <Need
       kind="late"
-      title={`${nameOf(run.job)} waits for ${duration(nowMs - Date.parse(since))}`}
-      why={`${capital(waitOf(run, zone))}, since ${clockAndZone(since, zone)}.`}
-      action={<Way href={pathOf(run.job, run.id)} label={`Look at the run of ${run.job} that waits`} />}
+      title={`${nameOf(run.job)} queued for ${duration(nowMs - Date.parse(since))}`}
+      why={`Waiting ${waitOf(run, zone)}, since ${clockAndZone(since, zone)}.`}
+      action={<Way href={pathOf(run.job, run.id)} label={`View the queued run of ${run.job}`} />}
     />
   );
 }
@@ -146,7 +146,7 @@ function Failed({ failure }: { readonly failure: Failure }) {
   const { may } = useRights();
   const again = () =>
     orders.mutate([{ method: 'POST', path: `/v1/jobs/${part(job)}/run?wait=false` }], {
-      onSuccess: ([reply]) => say(`${job} runs again.`, pathOf(job, reply?.body.run?.id)),
+      onSuccess: ([reply]) => say(`Started a new run of ${job}.`, pathOf(job, reply?.body.run?.id)),
     });
   return (
     <Need
@@ -179,7 +179,7 @@ function Failed({ failure }: { readonly failure: Failure }) {
 
 function takenWords({ taken }: Failure, zone: string): string {
   if (taken === undefined) return '';
-  return ` ${capital(taken.by ?? 'somebody')} is on it until ${clockAndZone(taken.until, zone)}.`;
+  return ` Acknowledged${taken.by ? ` by ${taken.by}` : ''} until ${clockAndZone(taken.until, zone)}.`;
 }
 
 /** Acknowledges a failure, so that two people do not work on the same one. */
@@ -189,8 +189,8 @@ function OnIt({ failure: { job, taken } }: { readonly failure: Failure }) {
   if (!may('take')) return null;
   const [text, fields, news] =
     taken === undefined
-      ? (['I’m on it', {}, `You are on ${job}, for others to see.`] as const)
-      : (['Let go', { release: 'true' }, `Nobody is on ${job} any more.`] as const);
+      ? (['Acknowledge', {}, `You acknowledged the failure of ${job}.`] as const)
+      : (['Unacknowledge', { release: 'true' }, `The failure of ${job} is no longer acknowledged.`] as const);
   const give = () =>
     orders.mutate([{ method: 'POST', path: `/v1/jobs/${part(job)}/take${query(fields)}` }], {
       onSuccess: () => say(news),
@@ -208,7 +208,7 @@ function countsOf({ failed, missed, counted_from: from }: Failure): string {
   const least = from === null ? '' : 'at least ';
   const parts = [
     ...(failed === 0 ? [] : [failed === 1 ? 'failed' : `failed ${least}${times(failed)}`]),
-    ...(missed === 0 ? [] : [`missed ${missed === 1 ? 'a time' : count(missed, 'time')}`]),
+    ...(missed === 0 ? [] : [`missed ${count(missed, 'run')}`]),
   ];
   return parts.join(', ') || 'had a failed attempt';
 }
@@ -217,7 +217,7 @@ function useNext({ paused, next, disabled, is_lasting: isLasting }: Failure, zon
   const nowMs = useNow();
   if (disabled) return ' The job is disabled.';
   if (isPaused({ paused }) && paused !== null) return ` Paused ${endOfPause(paused, zone)}.`;
-  return isLasting && isTime(next) && Date.parse(next) > nowMs ? ` Next time: ${clockAndZone(next, zone)}.` : '';
+  return isLasting && isTime(next) && Date.parse(next) > nowMs ? ` Next run: ${clockAndZone(next, zone)}.` : '';
 }
 
 function Late({ line: { job, past } }: { readonly line: ScoreLine }) {
@@ -245,7 +245,7 @@ function pathOf(job: string, run?: string | null): string {
 function Way({
   href,
   label,
-  text = 'Look',
+  text = 'View',
 }: {
   readonly href: string;
   readonly label: string;

@@ -18,9 +18,9 @@ export function NextTimes() {
     <p className="next-times" role="status">
       <b>{capital(timing.meaning).slice(0, 200)}.</b>{' '}
       {times.length === 0
-        ? 'No time comes by itself.'
+        ? 'No scheduled runs.'
         : isCounted
-          ? 'The first time comes so long after you save it.'
+          ? 'The first run starts one interval after you save the job.'
           : `Next: ${times.map((at) => clock(at, zone, precisionOf(times))).join(' · ')}, ${zone}.`}
       {skippedTimes(timing)}
     </p>

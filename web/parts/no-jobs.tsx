@@ -5,7 +5,7 @@ import { Empty } from './card.tsx';
 
 export function NoSuchJob({ name }: { readonly name: string }) {
   return (
-    <Empty title={`There is no job ${name}`}>
+    <Empty title={`Job ${name} not found`}>
       It may have been deleted. <Link href="/jobs">All jobs</Link>
     </Empty>
   );
@@ -13,14 +13,14 @@ export function NoSuchJob({ name }: { readonly name: string }) {
 
 export function NoJobs() {
   return (
-    <Empty title="Nothing is scheduled yet">
-      Begin with a job: when it runs, and what it does.
+    <Empty title="No jobs yet">
+      A job defines what to run and when.
       <Allowed to="put">
         <Link href="/new" className="btn main">
-          Put the first job
+          Create your first job
         </Link>
       </Allowed>
-      From a shell it is <code>carillon job put --name hello --schedule "@every 1m" --command date --targets 1</code>
+      Or use the CLI: <code>carillon job put --name hello --schedule "@every 1m" --command date --targets 1</code>
     </Empty>
   );
 }

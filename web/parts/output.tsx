@@ -54,8 +54,8 @@ export function Output({ execution, printed }: OutputProps) {
         <h2>Output</h2>
         <input
           type="search"
-          placeholder="Find in it"
-          aria-label="Find in the output"
+          placeholder="Search"
+          aria-label="Search the output"
           value={search}
           onChange={({ target }) => setSearch(target.value)}
         />
@@ -87,15 +87,16 @@ export function Output({ execution, printed }: OutputProps) {
         tabIndex={0}
         role="log"
         aria-live="off"
-        aria-label="Lines"
+        aria-label="Output lines"
       >
         {droppedCharacters > 0 && (
           <p>
-            The page shows the end. {droppedCharacters.toLocaleString('en')} characters before it are in the download.
+            The first {droppedCharacters.toLocaleString('en')} characters are not shown. Download the output to see
+            them.
           </p>
         )}
-        {lines.length === 0 && <p>{isOpen || printed === undefined ? 'Nothing yet.' : 'It printed nothing.'}</p>}
-        {lines.length > 0 && shown.length === 0 && <p>No line has this text.</p>}
+        {lines.length === 0 && <p>{isOpen || printed === undefined ? 'No output yet.' : 'No output.'}</p>}
+        {lines.length > 0 && shown.length === 0 && <p>No matching lines.</p>}
         <div style={{ height: log.rows.getTotalSize() }}>
           {log.rows.getVirtualItems().map(({ index, start }) => {
             const line = shown[index];
@@ -158,6 +159,6 @@ async function download({ run, node_name: node }: Execution): Promise<void> {
     link.click();
     setTimeout(() => URL.revokeObjectURL(link.href), 1_000);
   } catch {
-    say('The server did not answer: try the download again.');
+    say('The download failed. Try again.');
   }
 }

@@ -53,13 +53,13 @@ export function ParentsField() {
           if (!currentTarget.contains(relatedTarget)) setTyped(undefined);
         }}
       >
-        <legend className="label">After other jobs</legend>
+        <legend className="label">Parent jobs</legend>
         {[...parents, NOBODY].map((parent, at) => (
           // biome-ignore lint/suspicious/noArrayIndexKey: a row must keep its identity while its name is edited.
           <div key={at} className="parent">
             <input
-              aria-label={at === parents.length ? 'Another job' : `Job ${at + 1}`}
-              placeholder="name of a job"
+              aria-label={at === parents.length ? 'Add a parent job' : `Parent job ${at + 1}`}
+              placeholder="job name"
               list={list}
               spellCheck={false}
               value={parent.name}
@@ -72,7 +72,7 @@ export function ParentsField() {
             {at < parents.length && (
               <>
                 <select
-                  aria-label={`How ${parent.name} must have ended`}
+                  aria-label={`Required outcome of ${parent.name}`}
                   value={parent.end}
                   onChange={({ target }) => put(at, { ...parent, end: target.value })}
                 >
@@ -84,7 +84,7 @@ export function ParentsField() {
                 </select>
                 <button
                   type="button"
-                  aria-label={`Not after ${parent.name}`}
+                  aria-label={`Remove parent ${parent.name}`}
                   onClick={() => write(parents.filter((_, place) => place !== at))}
                 >
                   ✕
@@ -101,14 +101,18 @@ export function ParentsField() {
               <option key={name} value={name} />
             ))}
         </datalist>
-        <Says id={says} path="after" hint="Beside a schedule, each time waits for their ends of that day." />
+        <Says
+          id={says}
+          path="after"
+          hint="If the job also has a schedule, each scheduled run waits for that day’s parent runs."
+        />
         <Says path="parent_job" />
       </fieldset>
       {parents.length > 1 && (
         <div className="field">
-          <span className="label">It waits for</span>
+          <span className="label">Wait for</span>
           <Choice
-            label="It waits for"
+            label="Wait for"
             values={HOW_MANY}
             value={document['after_any'] === true ? 'any' : 'all'}
             onChange={(next) => change('after_any', next === 'any' || undefined)}

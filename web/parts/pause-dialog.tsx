@@ -19,7 +19,7 @@ const REASON_MAX = 500;
 const ENDS = [
   ['1h', 'for an hour'],
   ['8h', 'for 8 hours'],
-  ['', 'until somebody resumes'],
+  ['', 'until resumed'],
 ] as const;
 
 export function PauseDialog({ what, zone: ofJob, onPause, onNo, children }: PauseDialogProps) {
@@ -39,24 +39,24 @@ export function PauseDialog({ what, zone: ofJob, onPause, onNo, children }: Paus
     >
       {children}
       <p>
-        Nominal times are skipped meanwhile, and runs that wait stay where they are. What runs goes on, and you can
-        still run by hand.
+        During the pause, scheduled runs are skipped and queued runs stay queued. Running attempts continue, and you can
+        still start manual runs.
       </p>
       <label>
         Until
         <input
           list="ends"
           value={until}
-          placeholder="until somebody resumes"
+          placeholder="until resumed"
           aria-invalid={end === undefined}
           aria-describedby="end"
           onChange={({ target }) => setUntil(target.value)}
         />
         <small id="end" className={end === undefined ? 'fault' : ''}>
           {end === undefined
-            ? `Cannot be read. Allowed: ${UNTIL}, or nothing`
+            ? `Invalid time. Enter ${UNTIL}, or leave it empty.`
             : end.atMs === null
-              ? 'Until somebody resumes.'
+              ? 'Until resumed.'
               : `Until ${clock(Math.floor(end.atMs / 60_000) * 60_000, zone)}, ${zone}.`}
         </small>
       </label>
@@ -69,13 +69,13 @@ export function PauseDialog({ what, zone: ofJob, onPause, onNo, children }: Paus
         Reason
         <input
           value={reason}
-          placeholder="the database moves"
+          placeholder="database migration"
           aria-invalid={isLong}
           onChange={({ target }) => setReason(target.value)}
         />
         {isLong && (
           <small className="fault">
-            It has {reason.length} characters. Allowed: {REASON_MAX}
+            Too long: {reason.length} characters. The maximum is {REASON_MAX}.
           </small>
         )}
       </label>

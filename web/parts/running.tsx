@@ -21,10 +21,10 @@ export function RunningCard() {
   const { items: pending = [], next = null } = usePending() ?? {};
   /** The oldest queued run of each job. */
   const waiting = new Map(pending.map((run) => [run.job, run]));
-  const waits = pending.length === 0 ? '' : `, ${pending.length}${next === null ? '' : '+'} waiting`;
+  const waits = pending.length === 0 ? '' : `, ${pending.length}${next === null ? '' : '+'} queued`;
   return (
-    <Card title="Runs now" note={`${running.length}${waits}`} hold={hold}>
-      {running.length === 0 && <p className="soft">Nothing at this moment.</p>}
+    <Card title="Running" note={`${running.length}${waits}`} hold={hold}>
+      {running.length === 0 && <p className="soft">Nothing is running.</p>}
       {running.length > 0 && (
         <table>
           <tbody>
@@ -47,7 +47,7 @@ export function RunningCard() {
       {running.length > SHOWN_MAX && <p className="soft">and {running.length - SHOWN_MAX} more</p>}
       {[...waiting.values()].slice(0, SHOWN_MAX).map(({ id, job, ...run }) => (
         <p key={id} className="soft">
-          <Link href={`/jobs/${part(job)}/runs/${part(id)}`}>{nameOf(job)}</Link> waits {waitOf(run, zone)}
+          <Link href={`/jobs/${part(job)}/runs/${part(id)}`}>{nameOf(job)}</Link> is waiting {waitOf(run, zone)}
         </p>
       ))}
     </Card>

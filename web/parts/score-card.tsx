@@ -38,8 +38,8 @@ export function ScoreCard({ jobs, zone, span: fallback, hasPast = true, ...rest 
   return (
     <section className="card">
       <div className="row reach">
-        <h2>{hasPast ? 'The last and the next' : 'The next'}</h2>
-        <Choice label="Time that is shown" values={CHOICES} value={span.name} onChange={choose} />
+        <h2>{hasPast ? 'Timeline' : 'Upcoming timeline'}</h2>
+        <Choice label="Time range" values={CHOICES} value={span.name} onChange={choose} />
         <small className={isMine(zone) ? '' : 'foreign'}>{zone}</small>
       </div>
       <Score

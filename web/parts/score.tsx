@@ -136,7 +136,7 @@ export function Score({ lines, fromMs, toMs, nowMs, zone, isNamed = true, nexts 
       {pointed !== undefined && (
         <div className="hint" style={{ left: Math.min(pointed.x, width - 120), top: pointed.y + 14 }}>
           <b>{timesOf(pointed.note, zone)}</b>{' '}
-          {pointed.note.count > 1 && !isStretch(pointed.note) ? `${pointed.note.count} times, the worst: ` : ''}
+          {pointed.note.count > 1 && !isStretch(pointed.note) ? `${pointed.note.count} runs, worst outcome: ` : ''}
           {pointed.note.text}
         </div>
       )}
@@ -181,7 +181,7 @@ function timesOf({ atMs, lastMs }: Note, zone: string): string {
 function describe(job: string, notes: readonly Note[]): string {
   const counts = new Map<string, number>();
   for (const { kind, count } of notes) counts.set(WORDS[kind], (counts.get(WORDS[kind]) ?? 0) + count);
-  return `${job}: ${[...counts].map(([word, count]) => `${count} ${word}`).join(', ') || 'nothing'}`;
+  return `${job}: ${[...counts].map(([word, count]) => `${count} ${word}`).join(', ') || 'no runs'}`;
 }
 
 /** Maps times to x coordinates, leaving room for job names on the left. */

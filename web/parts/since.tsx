@@ -17,7 +17,7 @@ export function SinceChoice({ since, zone, onChange }: SinceChoiceProps) {
   return (
     <span className="since">
       <select
-        aria-label="Since when"
+        aria-label="Period"
         value={isOwn ? OWN : since}
         onChange={({ target: { value } }) => onChange(value === OWN ? String(Date.now() - DAY_MS) : value)}
       >
@@ -31,7 +31,7 @@ export function SinceChoice({ since, zone, onChange }: SinceChoiceProps) {
       {isOwn && (
         <input
           type="datetime-local"
-          aria-label={`Since this time, ${zone}`}
+          aria-label={`Start time, ${zone}`}
           value={localOf(Number(since), zone)}
           onChange={({ target: { value } }) => {
             const atMs = instantOf(value, zone);

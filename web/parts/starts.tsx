@@ -37,11 +37,11 @@ export function StartsCard({ zone, span: fallback, hasPast }: StartsCardProps) {
     .filter(({ count, atMs }) => count > 0 && atMs + stepMs > axis.fromMs && atMs < axis.toMs);
   const coming = bars.filter(({ atMs }) => atMs > nowMs);
   const busiest = coming.reduce((best, bar) => (bar.count > best.count ? bar : best), { count: 0, atMs: 0 });
-  const every = stepMs === 60_000 ? 'a minute' : `every ${duration(stepMs)}`;
+  const every = stepMs === 60_000 ? 'per minute' : `per ${duration(stepMs)}`;
   const note =
     busiest.count === 0
-      ? 'nothing to come'
-      : `busiest to come: ${busiest.count.toLocaleString('en')} at ${clockAndZone(busiest.atMs, zone)}`;
+      ? 'no upcoming runs'
+      : `upcoming peak: ${busiest.count.toLocaleString('en')} at ${clockAndZone(busiest.atMs, zone)}`;
   return (
     <Card title={`Starts ${every}`} note={note}>
       <div ref={box}>

@@ -18,14 +18,14 @@ export function TokenForm({ refusal }: { readonly refusal: Refusal }) {
     >
       <h1>Sign in</h1>
       <p className="soft">
-        Paste your token. This browser keeps it until you sign out. An admin makes one by{' '}
+        Paste your token. This browser keeps it until you sign out. An admin can create one with{' '}
         <code>carillon token create</code>.
       </p>
       <label>
         Token
         <input type="password" autoComplete="off" value={text} onChange={({ target }) => setText(target.value)} />
       </label>
-      {isWrong && <p className="fault">This is no token. Allowed: letters, digits and signs, without blanks</p>}
+      {isWrong && <p className="fault">A token contains only ASCII letters, digits and punctuation, with no spaces.</p>}
       {tokenHere() !== null && text === '' && (
         <p className="fault" role="alert">
           {capital(whyRefused(refusal))}.
@@ -40,9 +40,7 @@ export function TokenForm({ refusal }: { readonly refusal: Refusal }) {
 
 /** Strips the advice that the server adds for API clients. */
 function whyRefused({ message }: Refusal): string {
-  return message.includes('got another one')
-    ? 'this token is not the right one'
-    : message.replace(/: an admin .*$/s, '');
+  return message.includes('got another one') ? 'invalid token' : message.replace(/: an admin .*$/s, '');
 }
 
 /** Also accepts a pasted `Authorization` header or a quoted token. */

@@ -14,13 +14,13 @@ export function UndeliveredCard() {
   const late = items.filter(({ undelivered }) => undelivered.length > 0);
   if (late.length === 0) return null;
   return (
-    <Card title="Messages that did not arrive" note={givenUp === 0 ? '' : `${count(givenUp, 'was', 'were')} given up`}>
+    <Card title="Undelivered notifications" note={givenUp === 0 ? '' : `${count(givenUp, 'notification')} abandoned`}>
       <table className="servers">
         <thead>
           <tr>
             <th>Job</th>
-            <th>Not reached</th>
-            <th>Next try</th>
+            <th>Channel and error</th>
+            <th>Next attempt</th>
           </tr>
         </thead>
         <tbody>
@@ -43,7 +43,7 @@ function Row({ message }: { readonly message: WaitingMessage }) {
         <Link href={`/jobs/${part(job)}${run === null ? '' : `/runs/${part(run)}`}`}>{job}</Link> {what}
       </td>
       <td className="soft">{undelivered.map(({ receiver, error }) => `${receiver}: ${error}`).join('; ')}</td>
-      <td className="soft">{next === null ? 'given up' : fromNow(next, nowMs)}</td>
+      <td className="soft">{next === null ? 'abandoned' : fromNow(next, nowMs)}</td>
     </tr>
   );
 }

@@ -31,12 +31,12 @@ export function Versions({ job, zone }: VersionsProps) {
     // The server rejects the restore if the job has changed since the diff was shown.
     const headers = current === undefined ? { 'If-None-Match': '*' } : { 'If-Match': `"${current.version}"` };
     orders.mutate([{ method: 'POST', path: `${path}/${version}/restore`, headers }], {
-      onSuccess: () => say(`${job} is as of ${clockAndZone(at, zone)} again.`),
+      onSuccess: () => say(`${job} was restored to the version of ${clockAndZone(at, zone)}.`),
     });
   };
   if (versions.length === 0 || (versions.length === 1 && current !== undefined)) return null;
   return (
-    <Card title="Changes" note="newest first">
+    <Card title="Version history" note="newest first">
       <ol className="changes">
         {versions.slice(0, shown).map((version, place) => (
           <li key={version.version}>
@@ -48,7 +48,7 @@ export function Versions({ job, zone }: VersionsProps) {
                   `, deleted ${clockAndZone(version.deleted_at, zone)}${version.deleted_by ? ` by ${version.deleted_by}` : ''}`}
               </p>
               {version.current ? (
-                <span className="soft">now</span>
+                <span className="soft">current</span>
               ) : (
                 may('version-restore') && (
                   <button
@@ -64,7 +64,7 @@ export function Versions({ job, zone }: VersionsProps) {
               )}
             </div>
             {place === versions.length - 1 ? (
-              <p className="soft">The oldest version that is kept.</p>
+              <p className="soft">Oldest retained version.</p>
             ) : (
               <FieldChanges changes={version.changes} />
             )}
@@ -73,7 +73,7 @@ export function Versions({ job, zone }: VersionsProps) {
       </ol>
       {versions.length > shown && (
         <button type="button" className="older" onClick={() => setShown(shown + 50)}>
-          Show older ones
+          Show older
         </button>
       )}
       <Problem error={orders.error} />
@@ -113,12 +113,12 @@ function Restore({ job, zone, version, current, onYes, onNo }: RestoreProps) {
       onYes={onYes}
     >
       {current === undefined ? (
-        <p>The job was deleted. It comes back with its schedule, and without its history.</p>
+        <p>The job was deleted. Restoring it brings back its definition, but not its run history.</p>
       ) : changes?.length === 0 ? (
-        <p>That version says the same as the job does now.</p>
+        <p>This version is identical to the current one.</p>
       ) : (
         <>
-          <p>This changes, from now on:</p>
+          <p>Restoring it makes these changes:</p>
           <FieldChanges changes={changes ?? []} isWhole />
         </>
       )}

@@ -9,16 +9,16 @@ import { Card } from './card.tsx';
 export function WhatItDoes({ job }: { readonly job: Job }) {
   const { executor, executor_config: config } = job;
   return (
-    <Card title="What it does">
+    <Card title="Summary">
       <pre className="command">{doingOf(executor, config ?? {})}</pre>
       <p className="soft">{rules(job).join(' ')}</p>
       {job.webhook !== undefined && (
         <p className="soft">
-          Its webhook is <code>{new URL(job.webhook.replace(/^\//, ''), ROOT).href}</code>.
+          Webhook URL: <code>{new URL(job.webhook.replace(/^\//, ''), ROOT).href}</code>.
         </p>
       )}
       <details>
-        <summary>The whole definition</summary>
+        <summary>Full definition</summary>
         <pre className="definition">{writeDraft(definitionOf(job))}</pre>
       </details>
     </Card>
@@ -34,22 +34,22 @@ function doingOf(executor: string, config: Readonly<Record<string, unknown>>): s
 }
 
 const MEETINGS: Readonly<Record<string, string>> = {
-  forbid: 'If the last run still goes on, the time is skipped.',
-  queue: 'If the last run still goes on, the next waits for its end.',
-  'queue-all': 'Runs go one after another, also those by hand and by events.',
-  replace: 'If the last run still goes on, it is stopped for the new one.',
+  forbid: 'A scheduled run is skipped if the previous run is still active.',
+  queue: 'A scheduled run is queued until the previous run finishes.',
+  'queue-all': 'All runs execute one at a time, including manual and event-triggered runs.',
+  replace: 'A new run cancels the previous run if it is still active.',
 };
 
 function rules(job: Job): readonly string[] {
   const { retries, timeout, executor_config: config, concurrency, targets, owner } = job;
   const timeouts = [timeout, config?.['timeout']].filter(Boolean);
   return [
-    retries === 0 ? 'One try.' : `Up to ${retries + 1} tries.`,
-    ...(timeouts.length === 0 ? [] : [`Ended after ${timeouts.join(' or ')}.`]),
+    retries === 0 ? 'No retries.' : `Up to ${retries + 1} attempts.`,
+    ...(timeouts.length === 0 ? [] : [`Times out after ${timeouts.join(' or ')}.`]),
     MEETINGS[String(concurrency)] ?? 'Runs may overlap.',
     ...(typeof targets === 'number'
-      ? [`On ${targets} ${targets === 1 ? 'node' : 'nodes'} at once.`]
-      : [targets === 'all' ? 'On all matching nodes.' : 'On as many nodes as the cluster’s settings say.']),
-    ...(owner === '' ? [] : [`${owner} looks after it.`]),
+      ? [`Runs on ${targets} ${targets === 1 ? 'node' : 'nodes'}.`]
+      : [targets === 'all' ? 'Runs on all matching nodes.' : 'Runs on the cluster’s default number of nodes.']),
+    ...(owner === '' ? [] : [`Owner: ${owner}.`]),
   ];
 }

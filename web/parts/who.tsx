@@ -7,10 +7,10 @@ import { pairsOf } from '../words.ts';
 import { More } from './more.tsx';
 
 const MAY: Readonly<Record<Role, string>> = {
-  viewer: 'sees everything and changes nothing',
-  runner: 'runs and stops jobs as they are',
-  operator: 'runs and changes jobs, and drains nodes',
-  admin: 'may do everything',
+  viewer: 'has read-only access',
+  runner: 'can run and stop jobs, but not edit them',
+  operator: 'can run and edit jobs, and drain nodes',
+  admin: 'has full access',
 };
 
 export function Who() {
@@ -35,8 +35,8 @@ export function Who() {
         }
       >
         <p>
-          {name === '' ? 'This token' : name} {MAY[role]}.{limits.length > 0 && ` Only ${limits.join(', ')}.`}
-          {until !== null && ` Until ${clockAndZone(until, 'UTC')}.`}
+          {name === '' ? 'This token' : name} {MAY[role]}.{limits.length > 0 && ` Limited to ${limits.join(', ')}.`}
+          {until !== null && ` Expires ${clockAndZone(until, 'UTC')}.`}
         </p>
         {isSignedIn && (
           <button type="button" onClick={() => keepToken(null)}>

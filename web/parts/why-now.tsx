@@ -7,5 +7,5 @@ import { capital, withClockTimes } from '../words.ts';
 
 export function WhyNow({ job, zone }: { readonly job: string; readonly zone: string }) {
   const why = useApi<Why>(`/v1/jobs/${part(job)}/why`).data?.body;
-  return <p className="soft">{why === undefined ? 'Looking …' : `${capital(withClockTimes(why.answer, zone))}.`}</p>;
+  return <p className="soft">{why === undefined ? 'Loading …' : `${capital(withClockTimes(why.answer, zone))}.`}</p>;
 }
