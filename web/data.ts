@@ -215,6 +215,6 @@ export function useOrders<Body = unknown>(mutationKey: readonly string[] = []) {
     },
     onSettled: () => client.invalidateQueries(),
   });
-  // `isOff` disables the buttons that trigger the mutation.
-  return { ...mutation, isOff: mutation.isPending || isForeign };
+  // `isDisabled` disables the buttons that trigger the mutation.
+  return { ...mutation, isDisabled: mutation.isPending || isForeign };
 }

@@ -5,11 +5,11 @@ import type { Cluster } from '../src/api/rows/cluster-answers.ts';
 import { type Staleness, stalenessText } from '../src/jobs/staleness.ts';
 import { Refusal } from './api.ts';
 import { SMALLEST, SOON_MS, useApi, useStaleness } from './data.ts';
+import { useForeign } from './foreign.ts';
 import { withoutThisServer } from './health.ts';
 import { useNotice } from './notices.ts';
 import { Empty } from './parts/card.tsx';
 import { Find } from './parts/find.tsx';
-import { ForeignNotice } from './parts/foreign-notice.tsx';
 import { Guard } from './parts/guard.tsx';
 import { TokenForm } from './parts/token-form.tsx';
 import { Who } from './parts/who.tsx';
@@ -161,5 +161,16 @@ function Bell() {
       <path d="M10 2.2a5 5 0 0 1 5 5c0 4 1.4 5.4 2 6.3H3c.6-.9 2-2.3 2-6.3a5 5 0 0 1 5-5Z" />
       <circle cx="10" cy="16.2" r="1.9" />
     </svg>
+  );
+}
+
+/** A banner that explains why the server rejects writes from this origin. */
+function ForeignNotice() {
+  const reason = useForeign();
+  if (reason === undefined) return null;
+  return (
+    <p className="away" role="alert">
+      Changes are disabled: {reason}.
+    </p>
   );
 }

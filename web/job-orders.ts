@@ -14,7 +14,7 @@ export type JobOrder = (job: string) => Promise<string>;
 export interface Outcome {
   readonly job: string;
   readonly text: string;
-  readonly isRefused: boolean;
+  readonly hasFailed: boolean;
 }
 
 export const runJob: JobOrder = async (job) => {
@@ -107,19 +107,19 @@ export function useJobOrders() {
       const outcomes = new Map<string, Outcome>();
       let isUnknown = false;
       const give = async (job: string): Promise<Outcome> => {
-        if (isUnknown) return { job, text: 'was skipped', isRefused: true };
+        if (isUnknown) return { job, text: 'was skipped', hasFailed: true };
         try {
-          return { job, text: await order(job), isRefused: false };
+          return { job, text: await order(job), hasFailed: false };
         } catch (error) {
           isUnknown = isUnsure(error);
           const state = isUnknown ? 'may or may not have been changed' : 'was not changed';
-          return { job, text: `${state}: ${textOf(error)}`, isRefused: true };
+          return { job, text: `${state}: ${textOf(error)}`, hasFailed: true };
         }
       };
       // Retry rejected deletions: a parent can be deleted once its children are gone.
       for (let left = jobs; left.length > 0; ) {
         for (const job of left) outcomes.set(job, await give(job));
-        const refused = left.filter((job) => outcomes.get(job)?.isRefused);
+        const refused = left.filter((job) => outcomes.get(job)?.hasFailed);
         left = order === deleteJob && !isUnknown && refused.length < left.length ? refused : [];
       }
       return [...outcomes.values()];
@@ -127,7 +127,7 @@ export function useJobOrders() {
     // Not awaited, or the page of a deleted job would unmount before it could navigate away.
     onSettled: () => void client.invalidateQueries(),
   });
-  return { ...mutation, isOff: mutation.isPending || isForeign };
+  return { ...mutation, isDisabled: mutation.isPending || isForeign };
 }
 
 function textOf(error: unknown): string {

@@ -154,9 +154,13 @@ export function fromNow(at: string, nowMs: number): string {
 const DUE_NOW_MS = 3_000;
 
 /** Formats as `in 4 min`. For an overdue time, says whether it is waiting for a slot or for a leader. */
-export function untilNext(at: string, nowMs: number, seen: { readonly atMs: number; readonly isLed: boolean }): string {
+export function untilNext(
+  at: string,
+  nowMs: number,
+  seen: { readonly atMs: number; readonly hasLeader: boolean },
+): string {
   const atMs = Date.parse(at);
   if (atMs - nowMs >= 1_000) return fromNow(at, nowMs);
   if (seen.atMs - atMs < DUE_NOW_MS) return 'due now';
-  return seen.isLed ? 'waiting for a slot' : 'waiting for a leader';
+  return seen.hasLeader ? 'waiting for a slot' : 'waiting for a leader';
 }

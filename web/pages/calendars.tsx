@@ -87,7 +87,7 @@ function CalendarCard({ calendar }: { readonly calendar: CalendarAnswer }) {
         <summary>Closed days and hours</summary>
         <Lines key={modifiedAt} name={name} closed={closed} isReady onDone={() => undefined}>
           <Allowed to="calendar-delete">
-            <button type="button" disabled={orders.isOff} onClick={() => setIsAsked(true)}>
+            <button type="button" disabled={orders.isDisabled} onClick={() => setIsAsked(true)}>
               Delete …
             </button>
           </Allowed>
@@ -95,7 +95,7 @@ function CalendarCard({ calendar }: { readonly calendar: CalendarAnswer }) {
       </details>
       <Problem error={orders.error} />
       {isAsked && (
-        <Dialog title={`Delete ${name}?`} yes="Delete" isFinal onYes={remove} onNo={() => setIsAsked(false)}>
+        <Dialog title={`Delete ${name}?`} yes="Delete" isDestructive onYes={remove} onNo={() => setIsAsked(false)}>
           <p>A calendar cannot be deleted while jobs use it. Remove it from those jobs first.</p>
         </Dialog>
       )}
@@ -145,7 +145,7 @@ function Lines({ name, closed, isReady, onDone, children }: LinesProps) {
           <button
             type="button"
             className="main"
-            disabled={orders.isOff || !isReady || text.trim() === ''}
+            disabled={orders.isDisabled || !isReady || text.trim() === ''}
             aria-busy={orders.isPending}
             onClick={save}
           >

@@ -21,7 +21,7 @@ const BEHIND = 100;
 export function ClusterPage() {
   const found = useApi<Cluster>('/v1/cluster', SOON_MS);
   const cluster = found.data?.body;
-  const isLed = cluster?.leader !== null;
+  const hasLeader = cluster?.leader !== null;
   const orders = useOrders();
   const { may, isLimited } = useRights();
   const lead = (name: string) =>
@@ -53,12 +53,12 @@ export function ClusterPage() {
               {(cluster?.servers ?? []).map((server) => (
                 <tr key={server.node}>
                   <td className="key">
-                    <State kind={isLed ? stateOf(server) : 'next'}>{server.name}</State>
+                    <State kind={hasLeader ? stateOf(server) : 'next'}>{server.name}</State>
                   </td>
                   <td className="soft">{server.is_leader ? 'leader' : ROLES[server.role]}</td>
-                  <td className="soft">{isLed ? lagOf(server, cluster?.last_index ?? 0) : 'unknown'}</td>
+                  <td className="soft">{hasLeader ? lagOf(server, cluster?.last_index ?? 0) : 'unknown'}</td>
                   <td className="num">
-                    {isLed &&
+                    {hasLeader &&
                       may('transfer') &&
                       server.role === 'voter' &&
                       !server.is_leader &&
@@ -66,7 +66,7 @@ export function ClusterPage() {
                         <button
                           type="button"
                           className="small"
-                          disabled={orders.isOff}
+                          disabled={orders.isDisabled}
                           aria-label={`Make leader: ${server.name}`}
                           onClick={() => lead(server.name)}
                         >
@@ -86,7 +86,7 @@ export function ClusterPage() {
                   </td>
                   <td className="num">
                     <Allowed to="server-add">
-                      <button type="button" className="small" disabled={orders.isOff} onClick={() => add(name)}>
+                      <button type="button" className="small" disabled={orders.isDisabled} onClick={() => add(name)}>
                         Add
                       </button>
                     </Allowed>

@@ -63,8 +63,8 @@ export function JobsPage() {
     },
     SOON_MS,
   );
-  const isLed = useIsLed();
-  const [{ jobs, seen }, hold] = useStill({ jobs: found.jobs, seen: { atMs: found.atMs, isLed } }, found.question);
+  const hasLeader = useIsLed();
+  const [{ jobs, seen }, hold] = useStill({ jobs: found.jobs, seen: { atMs: found.atMs, hasLeader } }, found.question);
   const names = jobs.map(({ name }) => name);
   const score = useApi<readonly ScoreLine[]>(
     names.length === 0 ? null : `/v1/score${query({ jobs: names.join(','), from: 0, limit: STRIP })}`,

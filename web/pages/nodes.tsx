@@ -19,7 +19,7 @@ export function NodesPage() {
   const found = useApi<readonly Member[]>('/v1/members', SOON_MS);
   // List unreachable nodes first.
   const members = (found.data?.body ?? []).toSorted((one, other) => Number(isAway(other)) - Number(isAway(one)));
-  const isLed = useIsLed();
+  const hasLeader = useIsLed();
   const orders = useOrders();
   const { caller, may, isLimited } = useRights();
   // A scoped token may drain only the nodes dedicated to its jobs.
@@ -36,8 +36,8 @@ export function NodesPage() {
   };
   return (
     <>
-      <Head title={isLed ? headlineOf(members) : 'Node status unknown'} tab="Nodes">
-        <p>{isLed ? describe(members) : 'The cluster has no leader. This is the last known status.'}</p>
+      <Head title={hasLeader ? headlineOf(members) : 'Node status unknown'} tab="Nodes">
+        <p>{hasLeader ? describe(members) : 'The cluster has no leader. This is the last known status.'}</p>
         <Problem error={orders.error ?? found.error} />
       </Head>
       <section className="card">
@@ -57,7 +57,7 @@ export function NodesPage() {
                 <td className="key">
                   <Link href={`/runs${query({ node: member.Name })}`}>{member.Name}</Link>
                   <small>
-                    <State kind={isLed ? stateOf(member) : 'next'}>{wordsOf(member)}</State>
+                    <State kind={hasLeader ? stateOf(member) : 'next'}>{wordsOf(member)}</State>
                   </small>
                 </td>
                 <td className="load">
@@ -81,7 +81,7 @@ export function NodesPage() {
                     <button
                       type="button"
                       className="small"
-                      disabled={orders.isOff}
+                      disabled={orders.isDisabled}
                       aria-label={`${member.is_drained ? 'Undrain' : 'Drain'} ${member.Name}`}
                       onClick={() => drain(member)}
                     >

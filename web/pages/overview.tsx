@@ -122,13 +122,13 @@ function Actions({ isPaused: isHeld }: { readonly isPaused: boolean }) {
         (isHeld ? (
           <button
             type="button"
-            disabled={orders.isOff}
+            disabled={orders.isDisabled}
             onClick={() => give('/v1/resume?all=true', 'The pause on all jobs was lifted.')}
           >
             Resume all
           </button>
         ) : (
-          <button type="button" disabled={orders.isOff} onClick={() => setIsAsking(true)}>
+          <button type="button" disabled={orders.isDisabled} onClick={() => setIsAsking(true)}>
             Pause all …
           </button>
         ))}

@@ -173,7 +173,7 @@ function Actions({ run }: { readonly run: WholeRun }) {
       {isOpen && may('run-stop') && (
         <button
           type="button"
-          disabled={orders.isOff}
+          disabled={orders.isDisabled}
           onClick={() => orders.mutate([{ method: 'POST', path: `/v1/runs/${part(run.id)}/stop?wait=false` }])}
         >
           Stop
@@ -181,7 +181,7 @@ function Actions({ run }: { readonly run: WholeRun }) {
       )}
       {/* Running the job again would not repeat this run's own parameters. */}
       {run.given === undefined && may('run') && (
-        <button type="button" className="main" disabled={orders.isOff} onClick={again}>
+        <button type="button" className="main" disabled={orders.isDisabled} onClick={again}>
           Run again
         </button>
       )}

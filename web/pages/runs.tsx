@@ -150,7 +150,7 @@ function RunAgain({ path, count, onDone }: RunAgainProps) {
     <p>
       <button
         type="button"
-        disabled={orders.isOff}
+        disabled={orders.isDisabled}
         onClick={() => orders.mutate([{ method: 'POST', path }], { onSuccess: onDone })}
       >
         {count === 1 ? 'Replay this run' : `Replay these ${count} runs`}

@@ -36,13 +36,13 @@ export function UpcomingPage() {
   );
   const delayed = useApi<Page<ListedRun>>(`/v1/runs${query({ state: 'delayed', limit: KNOWN_MAX })}`, SOON_MS).data
     ?.body;
-  const isLed = useIsLed();
+  const hasLeader = useIsLed();
   const times = useMemo(() => {
     const planned = (lines?.body ?? []).map(({ job, next }) => next.map((at) => ({ at, job })));
     const later = (delayed?.items ?? []).flatMap(({ job, begins_at: at }) => (at === undefined ? [] : [{ at, job }]));
     return timesOf([...planned, later]).slice(0, TIMES_MAX);
   }, [lines, delayed]);
-  const [{ shown, seen }, hold] = useStill({ shown: times, seen: { atMs, isLed } });
+  const [{ shown, seen }, hold] = useStill({ shown: times, seen: { atMs, hasLeader } });
   const precision = precisionOf(shown.map(({ at }) => at));
   const next = times.find(({ at }) => Date.parse(at) > nowMs);
   if (soon.total === 0) return <NoJobs />;
@@ -50,7 +50,7 @@ export function UpcomingPage() {
     <>
       <Head
         title={
-          !isLed
+          !hasLeader
             ? 'No runs can start without a leader'
             : next === undefined
               ? 'Nothing is due soon'
@@ -66,7 +66,7 @@ export function UpcomingPage() {
         <p>
           {next === undefined
             ? 'Scheduled jobs appear here.'
-            : `${isLed ? '' : 'Due next: '}${next.jobs.slice(0, 3).join(', ')}, ${clockAndZone(next.at, zone)}.`}
+            : `${hasLeader ? '' : 'Due next: '}${next.jobs.slice(0, 3).join(', ')}, ${clockAndZone(next.at, zone)}.`}
         </p>
       </Head>
       <ScoreCard jobs={names.slice(0, 12)} nexts={soon.nexts} zone={zone} span={SPAN} hasPast={false} />

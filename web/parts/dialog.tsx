@@ -5,14 +5,14 @@ interface DialogProps {
   readonly title: string;
   readonly yes: string;
   /** Styles the action as destructive. */
-  readonly isFinal?: boolean;
+  readonly isDestructive?: boolean;
   readonly isReady?: boolean;
   readonly onYes: () => void;
   readonly onNo: () => void;
   readonly children: ReactNode;
 }
 
-export function Dialog({ title, yes, isFinal = false, isReady = true, onYes, onNo, children }: DialogProps) {
+export function Dialog({ title, yes, isDestructive = false, isReady = true, onYes, onNo, children }: DialogProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => dialog.current?.showModal(), []);
   return (
@@ -29,7 +29,7 @@ export function Dialog({ title, yes, isFinal = false, isReady = true, onYes, onN
           <button type="button" onClick={() => dialog.current?.close()}>
             Cancel
           </button>
-          <button type="submit" className={isFinal ? 'main bad' : 'main'} disabled={!isReady}>
+          <button type="submit" className={isDestructive ? 'main bad' : 'main'} disabled={!isReady}>
             {yes}
           </button>
         </div>

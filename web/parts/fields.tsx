@@ -87,12 +87,12 @@ export function TextField({ path, format = LINE, known, placeholder, ...rest }: 
 interface ChoiceFieldProps extends FieldProps {
   readonly values: readonly (readonly [value: string, text: string])[];
   /** The default value. Selecting it removes the field. */
-  readonly standard: string;
+  readonly defaultValue: string;
 }
 
-export function ChoiceField({ label, path, values, standard, hint }: ChoiceFieldProps) {
+export function ChoiceField({ label, path, values, defaultValue, hint }: ChoiceFieldProps) {
   const { document, change } = useContext(FormContext);
-  const value = String(valueAt(document, path) || standard)
+  const value = String(valueAt(document, path) || defaultValue)
     .trim()
     .toLowerCase();
   return (
@@ -102,7 +102,7 @@ export function ChoiceField({ label, path, values, standard, hint }: ChoiceField
         label={label}
         values={values}
         value={value}
-        onChange={(next) => change(path, next === standard ? undefined : next)}
+        onChange={(next) => change(path, next === defaultValue ? undefined : next)}
       />
       <Says path={path} hint={hint} />
     </div>

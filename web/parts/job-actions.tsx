@@ -41,15 +41,15 @@ export function JobActions({ job }: { readonly job: Job }) {
   const isMakingUp = useIsMutating({ mutationKey: making }) > 0;
   /** The open dialog. For a deletion, the job as it was when the dialog opened. */
   const [asked, setAsked] = useState<'pause' | 'make-up' | 'inputs' | Job>();
-  const isBusy = running.isOff || orders.isOff;
-  const refused = orders.data?.find(({ isRefused }) => isRefused);
+  const isBusy = running.isDisabled || orders.isDisabled;
+  const refused = orders.data?.find(({ hasFailed }) => hasFailed);
   const give = (order: JobOrder, onDone?: () => void) => {
     setAsked(undefined);
     orders.mutate(
       { jobs: [job.name], order },
       {
         onSuccess: ([outcome]) => {
-          if (outcome === undefined || outcome.isRefused) return;
+          if (outcome === undefined || outcome.hasFailed) return;
           say(`${job.name} ${outcome.text}.`);
           onDone?.();
         },
@@ -162,7 +162,7 @@ export function JobActions({ job }: { readonly job: Job }) {
         <Dialog
           title={`Delete ${job.name}?`}
           yes="Delete"
-          isFinal
+          isDestructive
           onNo={() => setAsked(undefined)}
           onYes={() => give(deleteVersion(asked), () => go('/jobs'))}
         >

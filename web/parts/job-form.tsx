@@ -108,7 +108,7 @@ export function JobForm({ isNew, onExecutor }: JobFormProps) {
               <CheckField label="Fail if any command in a pipeline fails" path="pipefail" />
               <TextField label="Process limit" path="processes" format={NUMBER} placeholder="1024" />
             </div>
-            <ChoiceField label="Background processes" path="background" values={BACKGROUND} standard="leave" />
+            <ChoiceField label="Background processes" path="background" values={BACKGROUND} defaultValue="leave" />
           </>
         )}
         <TextField
@@ -141,7 +141,7 @@ export function JobForm({ isNew, onExecutor }: JobFormProps) {
           label="If the previous run is still active"
           path="concurrency"
           values={CONCURRENCY}
-          standard="allow"
+          defaultValue="allow"
         />
         <div className="pair">
           <TextField label="Retries" path="retries" format={NUMBER} placeholder="0" />
@@ -173,7 +173,7 @@ function CalendarsField() {
         }
       />
       {Boolean(document['calendars']) && (
-        <ChoiceField label="On a closed day" path="on_closed" values={ON_CLOSED} standard="skip" />
+        <ChoiceField label="On a closed day" path="on_closed" values={ON_CLOSED} defaultValue="skip" />
       )}
     </>
   );
@@ -204,7 +204,7 @@ function OtherFields() {
                 key={path}
                 {...common}
                 values={words.map((word) => [word, word] as const)}
-                standard={standardOf(field)}
+                defaultValue={standardOf(field)}
               />
             );
           const zone = timing?.zone;

@@ -21,7 +21,6 @@ import { useRights } from '../rights.ts';
 import { count } from '../words.ts';
 import { Allowed } from './allowed.tsx';
 import { Dialog } from './dialog.tsx';
-import { JobNames } from './job-names.tsx';
 import { PauseDialog } from './pause-dialog.tsx';
 
 const SIMPLE: readonly (readonly [text: string, order: JobOrder, question: string, act: Act])[] = [
@@ -54,9 +53,9 @@ export function JobOrders({ names, shown, onChoose }: JobOrdersProps) {
     orders.mutate({ jobs, order }, { onSuccess: (next) => tell(next) });
   };
   const tell = (next: readonly Outcome[]) => {
-    onChoose(next.filter(({ isRefused }) => isRefused).map(({ job }) => job));
+    onChoose(next.filter(({ hasFailed }) => hasFailed).map(({ job }) => job));
     const [first] = next;
-    const isShort = next.length === 1 && first !== undefined && !first.isRefused;
+    const isShort = next.length === 1 && first !== undefined && !first.hasFailed;
     if (isShort) say(`${first.job} ${first.text}.`);
     setOutcomes(isShort ? [] : next);
   };
@@ -70,7 +69,7 @@ export function JobOrders({ names, shown, onChoose }: JobOrdersProps) {
             <button
               key={text}
               type="button"
-              disabled={orders.isOff}
+              disabled={orders.isDisabled}
               // Confirm unless the selection is a single, visible job.
               onClick={() =>
                 names.length === 1 && hidden.length === 0 ? give(order) : setAsked({ text, order, question })
@@ -80,12 +79,12 @@ export function JobOrders({ names, shown, onChoose }: JobOrdersProps) {
             </button>
           ))}
           <Allowed to="pause">
-            <button type="button" disabled={orders.isOff} onClick={() => setAsked('pause')}>
+            <button type="button" disabled={orders.isDisabled} onClick={() => setAsked('pause')}>
               Pause …
             </button>
           </Allowed>
           <Allowed to="delete">
-            <button type="button" disabled={orders.isOff} onClick={() => setAsked('delete')}>
+            <button type="button" disabled={orders.isDisabled} onClick={() => setAsked('delete')}>
               Delete …
             </button>
           </Allowed>
@@ -107,7 +106,7 @@ export function JobOrders({ names, shown, onChoose }: JobOrdersProps) {
         <Dialog
           title={`Delete ${what}?`}
           yes="Delete"
-          isFinal
+          isDestructive
           onNo={() => setAsked(undefined)}
           onYes={() => give(deleteJob)}
         >
@@ -144,7 +143,7 @@ function Outcomes(props: {
         {texts.map((text) => {
           const same = outcomes.filter((outcome) => outcome.text === text);
           return (
-            <li key={text} className={same[0]?.isRefused ? 'fault' : ''}>
+            <li key={text} className={same[0]?.hasFailed ? 'fault' : ''}>
               {same.map(({ job }, index) => (
                 <span key={job}>
                   {index === 0 ? '' : ', '}
@@ -165,5 +164,26 @@ function Outcomes(props: {
         Close
       </button>
     </section>
+  );
+}
+
+/** Lists the jobs that a bulk action applies to, so that none is changed unnoticed. */
+interface JobNamesProps {
+  readonly names: readonly string[];
+  /** Selected jobs that the list does not currently show. */
+  readonly hidden: readonly string[];
+}
+
+function JobNames({ names, hidden }: JobNamesProps) {
+  const seen = names.filter((name) => !hidden.includes(name));
+  return (
+    <div className="job-names">
+      {seen.length > 0 && <p>{seen.join(', ')}</p>}
+      {hidden.length > 0 && (
+        <p className="hidden-jobs">
+          <b>Selected but not shown:</b> {hidden.join(', ')}
+        </p>
+      )}
+    </div>
   );
 }

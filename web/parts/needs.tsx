@@ -161,7 +161,7 @@ function Failed({ failure }: { readonly failure: Failure }) {
             <button
               type="button"
               className="small"
-              disabled={orders.isOff}
+              disabled={orders.isDisabled}
               aria-label={`Run again: ${job}`}
               onClick={again}
             >
@@ -197,7 +197,7 @@ function OnIt({ failure: { job, taken } }: { readonly failure: Failure }) {
       onError: (error) => say(`${capital(error.message)}.`),
     });
   return (
-    <button type="button" className="small" disabled={orders.isOff} aria-label={`${text}: ${job}`} onClick={give}>
+    <button type="button" className="small" disabled={orders.isDisabled} aria-label={`${text}: ${job}`} onClick={give}>
       {text}
     </button>
   );

@@ -25,7 +25,7 @@ export function ReleaseButton({ job }: { readonly job: string }): ReactNode {
       <button
         type="button"
         className="small"
-        disabled={orders.isOff}
+        disabled={orders.isDisabled}
         aria-label={`Release: ${job}`}
         onClick={() => void release()}
       >

@@ -54,7 +54,7 @@ export function Versions({ job, zone }: VersionsProps) {
                   <button
                     type="button"
                     className="small"
-                    disabled={orders.isOff}
+                    disabled={orders.isDisabled}
                     aria-label={`Restore the version of ${clockAndZone(version.at, zone)}`}
                     onClick={() => setAsked(version)}
                   >
