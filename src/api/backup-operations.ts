@@ -19,7 +19,7 @@ import { done, note, submit } from './submit.ts';
 
 export const BACKUPS = { backup: getBackup, restore: takeStep };
 
-const MAYBE_OLD = 'no leader confirms that this server has the newest state: the backup may lack what happened last';
+const MAYBE_OLD = 'no leader could confirm that this server is up to date: the backup may lack recent changes';
 
 async function getBackup(context: ApiContext, call: Call): Promise<Answer> {
   const { jobs_only: jobsOnly, outputs } = readFields(OPERATIONS.backup.query, call.query);
@@ -60,7 +60,7 @@ function readStep(value: Json): RestoreStep {
     throw fault('backup', backup, `the checksum of the file, at most ${NAME_MAX} characters`, 'is missing');
   if (step === 'end') return { backup, step };
   if (step === 'rows') return { backup, step, rows: readRows(rows) };
-  if (step !== 'begin') throw fault('step', step, 'begin, rows or end', 'is no step');
+  if (step !== 'begin') throw fault('step', step, 'begin, rows or end', 'is not a restore step');
   if (typeof level !== 'number') throw fault('level', level, 'the feature level of the backup', 'is no number');
   return { backup, step, level, version: typeof version === 'string' ? version.slice(0, NAME_MAX) : '' };
 }
@@ -69,12 +69,12 @@ const NAME_MAX = 128;
 
 /** An unknown row would halt every server, so it must never reach the Raft log. */
 function readRows(rows: Json | undefined): readonly RestoredRow[] {
-  const allowed = 'rows as a backup has them, in the order of their keys';
+  const allowed = 'backup rows, in key order';
   if (!Array.isArray(rows)) throw fault('rows', rows, allowed, 'is no list');
   return rows.map((row, place) => {
     const [key, written] = Array.isArray(row) ? row : [];
     if (typeof key === 'string' && isRow(written)) return [key, written];
-    throw fault(`rows[${place}]`, row, allowed, 'is no row that this server knows');
+    throw fault(`rows[${place}]`, row, allowed, 'is not a row that this server supports');
   });
 }
 

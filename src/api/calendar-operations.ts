@@ -63,10 +63,11 @@ function readClosed({ name, body }: Call): readonly string[] {
   const isList = Array.isArray(given) && given.every((one) => typeof one === 'string');
   const closed = isList ? given.map((text: string) => text.trim()).filter((text) => text !== '') : [];
   const faults: Fault[] = [];
-  const most = `a list of at most ${CLOSURES_MAX} texts, ${CALENDAR_BYTES_MAX} bytes in all, ${CLOSURE}`;
+  const most = `a list of at most ${CLOSURES_MAX} strings, ${CALENDAR_BYTES_MAX} bytes in total, ${CLOSURE}`;
   if (!NAME.test(name))
     faults.push({ field: 'name', value: shorten(name, 80), allowed: RECORD_NAME, message: 'is no name' });
-  if (!isList) faults.push({ field: 'closed', value: null, allowed: most, message: 'is missing, or no list of texts' });
+  if (!isList)
+    faults.push({ field: 'closed', value: null, allowed: most, message: 'is missing or not a list of strings' });
   else if (closed.length > CLOSURES_MAX || Buffer.byteLength(closed.join()) > CALENDAR_BYTES_MAX)
     faults.push({ field: 'closed', value: closed.length, allowed: most, message: 'is too long' });
   else readCalendar(closed, faults);

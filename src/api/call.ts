@@ -243,8 +243,8 @@ export type LogEvent =
 export async function whileWaiting<Value>(context: ApiContext, wait: () => Promise<Value>): Promise<Value> {
   const { waiting, unlessRevoked } = context;
   if (waiting.count >= waiting.countMax) {
-    const advice = 'ask without waiting, or try again';
-    throw new CodedError('overloaded', `${waiting.countMax} calls wait for runs already: ${advice}`);
+    const advice = 'try again, or send the request without waiting';
+    throw new CodedError('overloaded', `${waiting.countMax} requests are already waiting for runs: ${advice}`);
   }
   waiting.count += 1;
   // A wait abandoned by a token revocation still counts until it ends.

@@ -117,11 +117,11 @@ async function getHealth(context: ApiContext, _call: Call): Promise<Answer> {
 /** Returns the member with its running executions. */
 async function setDrained(context: ApiContext, call: Call, type: 'drain-node' | 'undrain-node'): Promise<Answer> {
   const { backend } = context;
-  if (call.name === '') throw new CodedError('invalid', 'name is missing: say which node, as members lists them');
+  if (call.name === '') throw new CodedError('invalid', 'name is missing: specify a node, as listed by members');
   const { node, name } = done(await submit(context, call, { type, name: call.name }), 'node');
   const [members, busy] = await Promise.all([backend.members(), backend.busy()]);
   const member = members.items.find((view) => view.node === node);
-  if (member === undefined) throw new CodedError('not-found', `node '${name}' was forgotten meanwhile`);
+  if (member === undefined) throw new CodedError('not-found', `node '${name}' was removed concurrently`);
   const running = busy.items.filter((view) => view.node === node);
   const body = { ...writeMember(member), running: running.map((view) => writeExecution(view, tailOf(view))) };
   return { status: 200, headers: {}, body };

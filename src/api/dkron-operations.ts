@@ -31,7 +31,7 @@ const JOBS_AT_ONCE = 100;
 async function restoreJobs(context: ApiContext, call: Call): Promise<Answer> {
   const file = fileInForm(call.body, 'file');
   if (file === undefined)
-    throw new CodedError('invalid', 'the form has no field file: send it as curl -F file=@jobs.json does');
+    throw new CodedError('invalid', 'the form has no field named file: send it with curl -F file=@jobs.json');
   const jobs = parentsFirst(readDocuments(parseBody(file))).map((document) => ({
     document,
     earlier: readEarlier(document),
@@ -62,7 +62,7 @@ function outcomeText(name: string, reason: string | undefined): string {
 
 function readDocuments(value: Json): readonly Document[] {
   if (!Array.isArray(value))
-    throw new CodedError('invalid', 'the file holds no list of jobs, as GET /v1/jobs answers with');
+    throw new CodedError('invalid', 'the file must contain a list of jobs, as returned by GET /v1/jobs');
   return value.map((item, place) => {
     checkJson(item);
     if (item !== null && typeof item === 'object' && !Array.isArray(item)) return withFieldNames(item as Document);
@@ -77,7 +77,7 @@ async function noteResults(context: ApiContext, call: Call): Promise<Answer> {
   const body = jobs.map((result, place) => {
     const name = String(documents[place]?.['name']);
     if (result.type === 'job') return { name, outcome: result.change, job: writeJob(result.job, nowMs) };
-    const message = result.type === 'refused' ? result.message : `job '${name}' changed at the same time`;
+    const message = result.type === 'refused' ? result.message : `job '${name}' was modified concurrently`;
     return { name, outcome: 'refused', problem: problem('not-found', message).body };
   });
   return { status: 200, headers: {}, body };

@@ -59,9 +59,7 @@ export function withTimesOfZone(
     const odd = oddTimeWarning(text, zone);
     if (odd !== undefined) warnings.push(`${json}: ${odd}`);
     if (json === 'expires_at' && !text.includes(':'))
-      warnings.push(
-        `expires_at ${text.trim()} is the beginning of that day: name the day after it if the job runs on it too`,
-      );
+      warnings.push(`expires_at ${text.trim()} means the start of that day: to include the day, specify the next one`);
     read = { ...read, [key]: atMs };
   }
   return { job: read, warnings };

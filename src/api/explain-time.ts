@@ -138,11 +138,11 @@ function answerOf(asked: Asked, time: NominalTime, lacking: Lacking): string {
     return `${rule}${arrivedText(asked)}${whyNoChild(asked)}${triggersWithoutRun(asked)}${newestText(asked, run, lacking)}`;
   }
   if (TIMELESS.has(job.schedule))
-    return `it has no times: its schedule is ${job.schedule}${newestText(asked, run, lacking)}`;
-  if (atMs === null) return `no time of it has been due yet${holdOf(asked)}${nearest(asked, time)}`;
+    return `it has no scheduled times: its schedule is ${job.schedule}${newestText(asked, run, lacking)}`;
+  if (atMs === null) return `it has not been due yet${holdOf(asked)}${nearest(asked, time)}`;
   switch (outcome) {
     case 'not-due': {
-      const put = atMs < createdMs ? `: it was put at ${onClock(asked, createdMs)}` : '';
+      const put = atMs < createdMs ? `: it was created at ${onClock(asked, createdMs)}` : '';
       const is = atMs > nowMs ? 'will not be' : 'was not';
       return `it ${is} due then${put}${movedText(job)}${nearest(asked, time)}`;
     }
@@ -156,7 +156,7 @@ function answerOf(asked: Asked, time: NominalTime, lacking: Lacking): string {
       return `it did not run: ${missWords(reason, lacking)}`;
     case 'open':
     case 'ran':
-      if (run === null) return 'it ran; how is not known any more, since its run is no longer kept (keep_runs)';
+      if (run === null) return 'it ran, but the result is unknown because its run is no longer retained (keep_runs)';
       return runText(job, run, lacking);
   }
 }
@@ -247,7 +247,7 @@ function stateNow(asked: Asked, { atMs, outcome, reason }: NominalTime): string 
 
 function holdOf(asked: Asked): string {
   return asked.view.job.disabled
-    ? '; the job is disabled: it is skipped unless it is enabled before'
+    ? '; the job is disabled: this time is skipped unless the job is enabled first'
     : pausedNow(asked);
 }
 

@@ -30,11 +30,11 @@ export async function getLogs(context: ApiContext, call: Call): Promise<Answer> 
   if (query.isOver) return { status: 204, headers: {}, body: null, events: nothing() };
   const { waiting } = context;
   if (waiting.count >= waiting.countMax) {
-    return problem('overloaded', `${waiting.countMax} calls wait for runs already: try again`);
+    return problem('overloaded', `${waiting.countMax} requests are already waiting for runs: try again`);
   }
   const count = found.executions.filter((view) => isMeant(view, query)).length;
   if (count > EXECUTIONS_MAX) {
-    const detail = `the run has ${count} executions, and at most ${EXECUTIONS_MAX} are shown together: name a node`;
+    const detail = `the run has ${count} executions, but at most ${EXECUTIONS_MAX} can be shown together: specify a node`;
     throw new CodedError('too-large', detail);
   }
   const events = counted(context, followRun(context, found, query));

@@ -36,7 +36,9 @@ export function readJobDocument(value: Json, context: DocumentContext, pathName?
   const warnings = unknownFieldWarnings(document);
   const { name } = document;
   if (pathName !== undefined && typeof name === 'string' && document['name'] !== pathName) {
-    warnings.push(`the address names ${shorten(pathName, 60)}, the document ${shorten(name, 60)}: the document counts`);
+    warnings.push(
+      `the URL specifies job ${shorten(pathName, 60)} but the document ${shorten(name, 60)}: using the name in the document`,
+    );
   }
   const faults: Fault[] = [];
   const named = { ...document, name: name ?? pathName ?? null };
@@ -127,7 +129,7 @@ function opinionOn(line: CronLine): Fault | undefined {
 function withCommand(job: Job, command: string, faults: Fault[]): Job {
   const config = job.executorConfig ?? {};
   const says = (field: string, value: unknown, allowed: string): void => {
-    faults.push({ field, value: shortenValue(value), allowed, message: 'contradicts the command at the top level' });
+    faults.push({ field, value: shortenValue(value), allowed, message: 'conflicts with the top-level command' });
   };
   if (job.executor !== '' && job.executor !== 'shell') says('executor', job.executor, 'shell, or none');
   const ownCommand = config['command'] ?? command;

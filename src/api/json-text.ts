@@ -6,7 +6,7 @@ import type { Json } from '../jobs/job.ts';
 
 export const BODY_BYTES_MAX = 1024 * 1024;
 /** A job must fit in one Raft log entry, so "body too large" errors mention this lower limit too. */
-export const OF_A_JOB = 'and of a job 524288';
+export const OF_A_JOB = '(a job is limited to 524288 bytes)';
 /** Maximum jobs per request. */
 export const LIST_JOBS_MAX = 500;
 /** Maximum jobs per log entry; applying an entry blocks every server. */
@@ -63,7 +63,7 @@ export function checkJson(value: Json): Json {
 function tooLarge(sizeBytes: number): CodedError {
   return new CodedError(
     'too-large',
-    `the body has ${sizeBytes} bytes: at most ${BODY_BYTES_MAX} are taken, ${OF_A_JOB}`,
+    `the request body has ${sizeBytes} bytes, but the limit is ${BODY_BYTES_MAX} ${OF_A_JOB}`,
   );
 }
 
@@ -158,7 +158,7 @@ function findUnsafe(root: Json): Fault | undefined {
     }
     for (const key of Object.keys(value)) {
       count += 1;
-      if (count > VALUES_MAX) return fault('', null, `at most ${VALUES_MAX} values`, 'holds too many values');
+      if (count > VALUES_MAX) return fault('', null, `at most ${VALUES_MAX} values`, 'contains too many values');
       const isList = Array.isArray(value);
       if (!isList && key === UNSAFE_KEY) {
         return fault(path === '' ? key : `${path}.${key}`, null, 'any other name', 'this name is not allowed');

@@ -123,7 +123,7 @@ function pickKnown({ known }: KnownServers, name: string): KnownServer {
 }
 
 function pickWaiting({ waiting, level }: KnownServers, name: string): KnownServer {
-  const start = `start it first, as any server but with an empty data directory (--node-name ${shown(name)})`;
+  const start = `start it first, like any server but with an empty data directory (--node-name ${shown(name)})`;
   const found = pick(waiting, name, `does not wait for this cluster: ${start}`, 'waiting now');
   const { knownLevel = 1 } = found;
   if (level.featureLevel > knownLevel) {
@@ -139,8 +139,8 @@ function pickWaiting({ waiting, level }: KnownServers, name: string): KnownServe
 function takenName({ waiting }: KnownServers, { name, node }: KnownServer): CodedError {
   const isLost = waiting.some((server) => server.name === name);
   const remedy = isLost
-    ? `the one that waits now takes its place by: carillon cluster replace ${name}`
-    : `see carillon cluster status; a learner votes by: carillon cluster promote ${name}`;
+    ? `to replace it with the waiting server, run: carillon cluster replace ${name}`
+    : `see carillon cluster status; to promote a learner, run: carillon cluster promote ${name}`;
   return new CodedError(
     'conflict',
     `${shown(name)} is a server of this cluster already (${node.slice(0, 8)}): ${remedy}`,

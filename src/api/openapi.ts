@@ -40,8 +40,7 @@ export function openApiDocument(rows: Rows, everywhere: Params, version: string)
   };
 }
 
-const TOKEN =
-  'a token of `carillon token create`, or that of `--api-token-file`; each operation says which role it needs';
+const TOKEN = 'a token from `carillon token create` or `--api-token-file`; each operation lists its required role';
 
 const READ_HEADERS = {
   [STALE_HEADER]: {
@@ -59,14 +58,14 @@ const READ_HEADER_REFERENCES = Object.fromEntries(
 );
 
 const TAGS = [
-  { name: 'job', description: 'jobs and their nominal times' },
+  { name: 'job', description: 'jobs and their schedules' },
   { name: 'run', description: 'runs and their attempts' },
   { name: 'schedule', description: 'schedules without a job' },
-  { name: 'node', description: 'nodes that do the work' },
-  { name: 'limit', description: 'what several jobs share' },
-  { name: 'secret', description: 'what only running jobs can read' },
+  { name: 'node', description: 'nodes that run jobs' },
+  { name: 'limit', description: 'concurrency and rate limits shared by jobs' },
+  { name: 'secret', description: 'encrypted values for jobs' },
   { name: 'cluster', description: 'the servers, and the cluster as a whole' },
-  { name: 'token', description: 'what clients may do' },
+  { name: 'token', description: 'client tokens and permissions' },
 ];
 
 interface Place {
@@ -89,7 +88,8 @@ function operation(row: OperationRow, { id, url, everywhere, components }: Place
         ? { content: { 'application/json': { schema: fieldsSchema(fields) } } }
         : undefined;
   // A run that is still active is returned with the same fields, as far as they are known.
-  const goesOn = 'wait' in query && changes === 'runs' ? { '202': { description: 'the run goes on', content } } : {};
+  const goesOn =
+    'wait' in query && changes === 'runs' ? { '202': { description: 'the run is still active', content } } : {};
   const problem = { 'application/problem+json': { schema: reference(PROBLEM.schema, components) } };
   const headers = row.isRead === true ? { headers: READ_HEADER_REFERENCES } : {};
   return {
@@ -104,8 +104,8 @@ function operation(row: OperationRow, { id, url, everywhere, components }: Place
     responses: {
       [status]: { description: 'done', ...headers, content },
       ...goesOn,
-      '4XX': { description: 'the request is at fault', ...headers, content: problem },
-      '5XX': { description: 'the cluster cannot answer now', content: problem },
+      '4XX': { description: 'client error', ...headers, content: problem },
+      '5XX': { description: 'the cluster is temporarily unavailable', content: problem },
     },
   };
 }

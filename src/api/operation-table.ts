@@ -36,6 +36,6 @@ export const OPERATION_ROWS = Object.entries(OPERATIONS) as readonly (readonly [
 
 /** Query fields that every operation accepts. */
 export const QUERY_EVERYWHERE = {
-  pretty: param(yesOrNo, 'indents the answer'),
-  consistent: param(yesOrNo, '`true`: waits for everything that any server acknowledged before'),
+  pretty: param(yesOrNo, 'pretty-prints the response'),
+  consistent: param(yesOrNo, '`true`: a linearizable read, which sees every write that any server has acknowledged'),
 };

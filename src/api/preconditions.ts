@@ -37,7 +37,7 @@ export async function readExpected(
 function readHeaders({ ifMatch, ifNoneMatch }: Call): number | null | 'any' | undefined {
   if (ifMatch === undefined && ifNoneMatch === undefined) return undefined;
   if (ifMatch !== undefined && ifNoneMatch !== undefined)
-    throw headerFault('If-None-Match', ifNoneMatch, 'none beside If-Match', 'contradicts If-Match');
+    throw headerFault('If-None-Match', ifNoneMatch, 'either If-Match or If-None-Match', 'contradicts If-Match');
   if (ifNoneMatch !== undefined) {
     if (ifNoneMatch.trim() === '*') return null;
     throw headerFault('If-None-Match', ifNoneMatch, '*, for a job that is not there yet', 'is not allowed');

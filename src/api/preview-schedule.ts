@@ -26,7 +26,12 @@ export async function previewSchedule(context: ApiContext, call: Call): Promise<
   if (view === undefined && call.name !== '') throw unknownJob(call.name);
   if (view !== undefined && text !== '') {
     throw invalid('preview', [
-      { field: 'schedule', value: shorten(text, 200), allowed: 'a job or a text', message: 'stands beside a job' },
+      {
+        field: 'schedule',
+        value: shorten(text, 200),
+        allowed: 'a job or a text',
+        message: 'cannot be used together with a job',
+      },
     ]);
   }
 
@@ -43,13 +48,13 @@ export async function previewSchedule(context: ApiContext, call: Call): Promise<
   const left = runsLeft({ ...view, job });
   const body = writePreview(job, source, timingContext.defaultZone, Math.min(count, left), view?.paused);
   const spent = left === 0 ? [`the schedule has ended with the last of its runs (max_runs: ${job.maxRuns})`] : [];
-  const disabled = job.disabled ? ['the job is disabled: none of these times fires before it is enabled'] : [];
+  const disabled = job.disabled ? ['the job is disabled: it does not run at these times until it is enabled'] : [];
   const example = job.name === '' && dependsOnName(job.schedule) ? [EXAMPLE] : [];
   const headers = warningHeader([...example, ...timingWarnings(job, timing, timingContext), ...spent, ...disabled]);
   return { status: 200, headers, body };
 }
 
-const EXAMPLE = 'H and ~ are other numbers for each job, by its name: these times are an example';
+const EXAMPLE = 'H and ~ resolve to different values for each job name, so these times are only an example';
 
 /** Requires a valid job. A disabled job is previewed as if it were enabled. */
 export function writePreview(job: Job, source: FireSource, defaultZone: string, count: number, paused?: Pause | null) {

@@ -19,48 +19,48 @@ export const PROBLEMS: Readonly<Record<ErrorCode, Row>> = {
   invalid: {
     status: 400,
     title: 'The request is not valid',
-    meaning: 'The request is wrong: `errors` names each field, its value and what is allowed. Nothing was stored.',
+    meaning: 'The request is invalid: `errors` lists each field, its value and what is allowed. Nothing was stored.',
   },
   unauthorized: {
     status: 401,
-    title: 'A token is needed',
-    meaning: 'The node wants a token, and got none, or one that it does not know or that has expired.',
+    title: 'Authentication required',
+    meaning: 'The node requires a token, and the token is missing, unknown or expired.',
   },
   forbidden: {
     status: 403,
     title: 'Not allowed',
-    meaning: 'The token, or a call without one, may not do this: the role is too low, or the token is for other jobs.',
+    meaning: 'The caller lacks permission: its role is too low, or its token is restricted to other jobs.',
   },
   'not-found': {
     status: 404,
     title: 'Not found',
     meaning:
-      'There is no such job, run or execution. To run: also a disabled job without a parent, or no live node that matches.',
+      'The job, run or execution does not exist. When starting a run, also: the job is disabled and has no parent, or no live node matches.',
   },
   conflict: {
     status: 409,
-    title: 'In conflict with what is stored',
-    meaning: 'A parent with children is to be deleted, or the job changed at the same time.',
+    title: 'Conflict with the current state',
+    meaning: 'The request would delete a job that has dependent jobs, or the job was modified concurrently.',
   },
   changed: {
     status: 412,
     title: 'The job is not as it was when it was read',
-    meaning: 'The job has been changed, deleted or made since the version that the write started from.',
+    meaning: 'The job was modified, deleted or created after the version that the write is based on.',
   },
   'too-large': {
     status: 413,
     title: 'Too large',
-    meaning: 'A job or a list of jobs is above 512 KiB, a list has more than 500 jobs, or a body is above 1 MiB.',
+    meaning: 'A job or job list exceeds 512 KiB, a list has more than 500 jobs, or a body exceeds 1 MiB.',
   },
   'request-id-reused': {
     status: 422,
     title: 'The request id was used with another body',
-    meaning: 'The request id came with another body before.',
+    meaning: 'The request ID was already used with a different body.',
   },
   overloaded: {
     status: 429,
-    title: 'Too much work at once',
-    meaning: 'There is too much to do at once. Nothing was done.',
+    title: 'Overloaded',
+    meaning: 'The cluster is overloaded. Nothing was done.',
     retryAfterSeconds: 1,
   },
   'no-leader': {
@@ -78,30 +78,30 @@ export const PROBLEMS: Readonly<Record<ErrorCode, Row>> = {
   'outcome-unknown': {
     status: 504,
     title: 'The outcome is unknown',
-    meaning: 'The write may or may not have been done: repeat it with the same request id.',
+    meaning: 'The write may or may not have been applied: retry it with the same request ID.',
   },
   'storage-low': {
     status: 507,
-    title: 'Too little room on the disks of the servers',
-    meaning: 'The disks of most servers are nearly full. Nothing was done.',
+    title: 'The servers are low on disk space',
+    meaning: 'The disks of a majority of servers are nearly full. Nothing was done.',
   },
-  deadline: { status: 504, title: 'It took too long', meaning: 'The node could not read in time: ask again.' },
+  deadline: { status: 504, title: 'Timed out', meaning: 'The read timed out: try again.' },
   stopped: {
     status: 503,
     title: 'The node is stopping',
-    meaning: 'The node stopped while it read: ask another one.',
+    meaning: 'The node shut down during the read: try another node.',
     retryAfterSeconds: 1,
   },
   'thread-died': {
     status: 503,
     title: 'A part of the node is restarting',
-    meaning: 'A part of the node failed while it read: ask another one.',
+    meaning: 'A component of the node failed during the read: try another node.',
     retryAfterSeconds: 1,
   },
   'mailbox-full': {
     status: 429,
-    title: 'Too much work at once',
-    meaning: 'There is too much to do at once. Nothing was done.',
+    title: 'Overloaded',
+    meaning: 'The cluster is overloaded. Nothing was done.',
     retryAfterSeconds: 1,
   },
   settings: { status: 400, title: 'A setting is not valid' },
@@ -112,12 +112,12 @@ export const PROBLEMS: Readonly<Record<ErrorCode, Row>> = {
   'storage-failed': {
     status: 503,
     title: 'Storage failed',
-    meaning: 'The disk of the node failed while it read: ask another one.',
+    meaning: 'The disk of the node failed during the read: try another node.',
   },
   internal: {
     status: 500,
     title: 'Internal error',
-    meaning: "Carillon itself is at fault; the node's log says more. A write may have been done.",
+    meaning: "An internal error occurred; see the node's log. A write may have been applied.",
   },
 };
 
@@ -131,7 +131,7 @@ export function problemOf(error: unknown, log: Log, what: string, fields: LogFie
   if (error instanceof RefusalError || (error instanceof CodedError && error.code !== 'internal'))
     return problem(error.code, error.message, { faults: error.faults });
   log.error(what, { ...fields, error: error instanceof Error ? (error.stack ?? error.message) : String(error) });
-  return problem('internal', 'something went wrong in the node; its log says what');
+  return problem('internal', "internal error: see the node's log for details");
 }
 
 /** A refusal by the scheduler. Its message is written for the caller, even for an internal error, which the scheduler has logged. */
@@ -180,8 +180,8 @@ export function invalid(subject: string, faults: readonly Fault[]): CodedError {
 /** Dkron operations that this API lacks, with their alternatives. */
 const INSTEAD: readonly (readonly [operation: RegExp, instead: string])[] = [
   [/^GET \/v1\/pause$/, 'GET /v1/jobs shows which jobs are paused'],
-  [/^POST \/v1\/unpause$/, 'POST /v1/resume ends what POST /v1/pause began'],
-  [/^GET \/debug\/vars$/, 'GET /metrics has the figures of this node'],
+  [/^POST \/v1\/unpause$/, 'POST /v1/resume ends a pause started by POST /v1/pause'],
+  [/^GET \/debug\/vars$/, 'GET /metrics returns the metrics of this node'],
   [/^[A-Z]+ \/v1\/acl\/policies(?:\/|$)/, 'tokens have roles and limits: carillon token create'],
 ];
 

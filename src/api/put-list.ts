@@ -69,15 +69,15 @@ function versionIn(document: Json): Expecting {
   const { name, modified_index: version = null } = document as Readonly<Record<string, Json>>;
   if (version === null || (typeof version === 'number' && Number.isSafeInteger(version)))
     return { expectedIndex: version };
-  const allowed = 'the modified_index that plan gave, or null for a new job';
-  const fault = { field: 'modified_index', value: version, allowed, message: 'is no version of a job' };
+  const allowed = 'the modified_index returned by plan, or null for a new job';
+  const fault = { field: 'modified_index', value: version, allowed, message: 'is not a job version' };
   throw invalid(`job ${shorten(String(name), 60)}`, [fault]);
 }
 
 /** Returns the list's documents, not yet validated. */
 export function readList({ body, ifMatch, ifNoneMatch }: Call): readonly Json[] {
   if (ifMatch !== undefined || ifNoneMatch !== undefined)
-    throw new CodedError('invalid', 'If-Match and If-None-Match are for one job: put the jobs of the list one by one');
+    throw new CodedError('invalid', 'If-Match and If-None-Match apply to a single job: put the jobs individually');
   if (body.byteLength > LIST_BYTES_MAX) throw tooMuch(`${body.byteLength} bytes`, LIST_BYTES_MAX);
   const list = parseBody(body);
   if (!Array.isArray(list)) {
@@ -89,7 +89,10 @@ export function readList({ body, ifMatch, ifNoneMatch }: Call): readonly Json[] 
 }
 
 function tooMuch(size: string, most: number): CodedError {
-  return new CodedError('too-large', `the list has ${size}: at most ${most} are taken at once, so send it in parts`);
+  return new CodedError(
+    'too-large',
+    `the list has ${size}, but the limit is ${most} per request: split it into several requests`,
+  );
 }
 
 /** Saves the jobs in one log entry. Returns those that must be saved individually. */

@@ -44,8 +44,8 @@ export const instant: QueryKind<(clock: WallClock) => number> = {
 /** An instant, or a relative past time such as `90m`, `03:00` or `yesterday`. */
 export const past: QueryKind<(clock: WallClock) => number> = {
   allowed:
-    'a time such as 2026-12-23 06:00 or 2026-12-23T06:00:00Z, ms since 1970, how long ago, such as 90m, the last time that the clock ' +
-    'showed, such as 03:00, or today, yesterday or yesterday 22:00',
+    'a time such as 2026-12-23 06:00 or 2026-12-23T06:00:00Z, ms since 1970, a duration ago such as 90m, the most recent ' +
+    'time of day such as 03:00, or today, yesterday or yesterday 22:00',
   read(text) {
     const at = instant.read(text);
     if (at !== undefined) return at;
@@ -103,7 +103,7 @@ export function readWait(text: string, maxMs: number): number | undefined {
 const LOOK_WAIT_MAX_MS = 50_000;
 
 export const shortWait: QueryKind<number> = {
-  allowed: 'a duration above 0s, at most 50s: ask again after that',
+  allowed: 'a duration above 0s, at most 50s; poll again to wait longer',
   read: (text) => readWait(text, LOOK_WAIT_MAX_MS),
 };
 
@@ -116,7 +116,7 @@ export const fireCursor: QueryKind<string> = {
 };
 
 export const missedKinds: QueryKind<readonly MissedKind[]> = {
-  allowed: `one or more of ${MISSED_KINDS.join(', ')}, with commas between`,
+  allowed: `one or more of ${MISSED_KINDS.join(', ')}, separated by commas`,
   read(text) {
     const kinds = text.split(',').map((kind) => wordIn(MISSED_KINDS, kind));
     return kinds.every((kind) => kind !== undefined) ? kinds : undefined;
@@ -124,7 +124,7 @@ export const missedKinds: QueryKind<readonly MissedKind[]> = {
 };
 
 export const runStates: QueryKind<readonly RunState[]> = {
-  allowed: `one or more of ${RUN_STATES.join(', ')}, with commas between`,
+  allowed: `one or more of ${RUN_STATES.join(', ')}, separated by commas`,
   read(text) {
     const states = text.split(',').map((state) => wordIn(RUN_STATES, state));
     return states.every((state) => state !== undefined) ? states : undefined;
@@ -193,7 +193,7 @@ export const upToYears: QueryKind<number> = {
 };
 
 export const runKey: QueryKind<string> = {
-  allowed: `a text of at most ${RUN_KEY_BYTES_MAX} bytes`,
+  allowed: `a string of at most ${RUN_KEY_BYTES_MAX} bytes`,
   read: (text) => (Buffer.byteLength(text) <= RUN_KEY_BYTES_MAX ? text : undefined),
 };
 

@@ -85,7 +85,7 @@ export function readFiresQuery(query: Query, clock: WallClock): FireRange {
   const { to, from, ...page } = readFields(OPERATIONS.fires.query, query);
   const toMs = to?.(clock) ?? clock.nowMs;
   const fromMs = from?.(clock) ?? toMs - DAY_MS;
-  if (fromMs > toMs) throw fault('from', query['from'], 'a time before to', 'is after to');
+  if (fromMs > toMs) throw fault('from', query['from'], "a time before 'to'", "is later than 'to'");
   return { fromMs, toMs, limit: page.limit ?? FIRES_MAX, cursor: page.cursor ?? null };
 }
 

@@ -127,7 +127,7 @@ async function linesOf(
   const { from, to, also = [], limit = STRETCHES, times: timesMax = 0 } = readFields(OPERATIONS.missed.query, query);
   const toMs = to?.(clock) ?? clock.nowMs;
   const fromMs = from?.(clock) ?? toMs - DAY_MS;
-  if (fromMs > toMs) throw fault('from', query['from'], 'a time before to', 'is after to');
+  if (fromMs > toMs) throw fault('from', query['from'], "a time before 'to'", "is later than 'to'");
   const lineOf = async ({ job, zone, paused }: JobView): Promise<readonly JsonOut[]> => {
     const found = await context.backend.missed(job.name, { fromMs, toMs, also, timesMax });
     if (found === undefined) return [];

@@ -140,7 +140,7 @@ export function readRunsQuery(query: Query, clock: WallClock): RunFilter {
   const { state: states = null, job = null, q: text = '', node = null, limit = RUNS_DEFAULT, cursor = null } = fields;
   const [sinceMs, untilMs] = [since?.(clock) ?? null, until?.(clock) ?? null];
   if (sinceMs !== null && untilMs !== null && sinceMs > untilMs)
-    throw fault('since', query['since'], 'a time before until', 'is after until');
+    throw fault('since', query['since'], "a time before 'until'", "is later than 'until'");
   const isByJob = group === 'job';
   const own = key === undefined ? {} : { key };
   return { ...own, states, sinceMs, untilMs, job, text, node, metadata: readMetadata(query), isByJob, limit, cursor };

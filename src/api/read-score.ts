@@ -106,7 +106,7 @@ function readScoreQuery(query: Query, clock: WallClock) {
   const fromMs = from?.(clock) ?? clock.nowMs - HOUR_MS / 2;
   const toMs = to?.(clock) ?? clock.nowMs + HOUR_MS / 2;
   const { limit = 50, step: stepMs = 1, jobs } = rest;
-  if (fromMs > toMs) throw fault('from', query['from'], 'a time before to', 'is after to');
+  if (fromMs > toMs) throw fault('from', query['from'], "a time before 'to'", "is later than 'to'");
   const names = jobs === undefined ? null : jobs.split(',').slice(0, SCORE_JOBS_MAX);
   return { fromMs, toMs, limit, stepMs, names };
 }
@@ -116,7 +116,7 @@ function readStartsQuery(query: Query, clock: WallClock): StartsRange {
   const { from, to, step: stepMs = 60_000 } = readFields(OPERATIONS.starts.query, query);
   const fromMs = from?.(clock) ?? clock.nowMs - HOUR_MS;
   const toMs = to?.(clock) ?? clock.nowMs + HOUR_MS;
-  if (fromMs > toMs) throw fault('from', query['from'], 'a time before to', 'is after to');
+  if (fromMs > toMs) throw fault('from', query['from'], "a time before 'to'", "is later than 'to'");
   const startMs = Math.floor(fromMs / stepMs) * stepMs;
   const steps = Math.ceil((toMs - startMs) / stepMs);
   if (steps > STEPS_MAX) throw fault('step', query['step'], `at most ${STEPS_MAX} steps`, `makes ${steps} steps`);

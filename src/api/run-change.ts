@@ -36,7 +36,7 @@ export function hasForeignBody({ body }: Pick<Call, 'body'>): boolean {
 export function readWantedChange({ body }: Pick<Call, 'body'>): Wanted | null {
   const sent = body.byteLength === 0 ? {} : parseJson(body);
   if (sent === null || typeof sent !== 'object' || Array.isArray(sent))
-    throw new CodedError('invalid', 'the body is not a JSON object: leave it out, or send {"env": {…}} and the like');
+    throw new CodedError('invalid', 'the body is not a JSON object: omit it, or send an object such as {"env": {…}}');
   const all = sent as Wanted;
   // Null is a valid payload.
   const given = Object.keys(OPERATIONS.run.fields).filter(
@@ -54,7 +54,7 @@ export function payloadText({ body }: Pick<Call, 'body'>): string | undefined {
 export function readPast(value: Json, { nowMs, zone }: WallClock): number {
   const atMs = typeof value === 'string' ? readInstantIn(value, zone) : undefined;
   if (typeof atMs === 'number' && atMs <= nowMs) return atMs;
-  const allowed = 'a time in the past, in RFC 3339; a run that begins later has at or delay';
+  const allowed = 'a past time in RFC 3339 format; use at or delay to start a run later';
   const fault = { field: 'scheduled_at', value: shortenValue(value), allowed, message: 'is not allowed' };
   throw invalid('the run', [fault]);
 }
@@ -122,7 +122,7 @@ function mustBeSmall({ name }: Job, wanted: Wanted): void {
   if (largest === undefined || total <= RUN_CHANGE_BYTES_MAX) return;
   const { field, bytes } = largest;
   const message = `has ${bytes} bytes${bytes === total ? '' : `, with the other fields ${total}`}`;
-  const allowed = `${RUN_CHANGE_BYTES_MAX} bytes for all that one run is given`;
+  const allowed = `${RUN_CHANGE_BYTES_MAX} bytes for all overrides of a run`;
   throw invalid(`the run of job ${name}`, [{ field, value: null, allowed, message }]);
 }
 
@@ -144,7 +144,7 @@ function variablesOf(env: Json, fail: Fail): ExecutorConfig {
 
 /** Throws if an older server or node could not read the overrides. */
 export async function mustBeReadByAll(context: ApiContext, { executorConfig, node }: RunChange): Promise<void> {
-  if (node !== undefined) await mustBeKnownToAll(context, 'runs on a certain node', 9);
+  if (node !== undefined) await mustBeKnownToAll(context, 'runs on a specific node', 9);
   const env = executorConfig?.['env'];
   if (typeof env === 'string' && isObjectText(env)) await mustBeKnownToAll(context, 'variables with commas', 7);
 }

@@ -154,7 +154,8 @@ async function getBatch(context: ApiContext, call: Call): Promise<Answer> {
   const look = async () => {
     for (;;) {
       const found = await backend.batch(call.id);
-      if (found === undefined) throw new CodedError('not-found', 'there is no such batch, or it ended a week ago');
+      if (found === undefined)
+        throw new CodedError('not-found', 'there is no such batch, or it finished more than a week ago');
       if (found.endedMs !== null || clock.monotonic() >= untilMs) return found;
       await pauseOn(clock, LOOK_MS);
     }
@@ -180,7 +181,7 @@ async function runAgain(context: ApiContext, call: Call): Promise<Answer> {
   await backend.catchUp();
   const filter = readRunsQuery({ state: FAILED, ...call.query }, await clockOf(context, call.query['job']));
   if (filter.states?.some((state) => !isFinished(state)) !== false)
-    throw new CodedError('invalid', 'only runs that have ended are repeated: state names one that has not');
+    throw new CodedError('invalid', 'only finished runs can be replayed, but state includes an unfinished state');
   const page = await backend.allRuns(filter);
   if (page === undefined) throw unknownJob(filter.job ?? '');
   const answers = new Map<string, JsonOut>();
@@ -215,7 +216,7 @@ function mustReadAll({ query, body, name, id }: Call): void {
   // Over NATS, the body holds the query fields.
   const sent = body.byteLength === 0 ? {} : parseJson(body);
   if (!isJsonMap(sent) || Object.entries(sent).some(([field, value]) => value !== '' && !Object.hasOwn(query, field)))
-    throw new CodedError('invalid', 'the call has a body: filters belong in the address, such as ?job=backup');
+    throw new CodedError('invalid', 'the request has a body: filters belong in the query string, such as ?job=backup');
 }
 
 /** A replay is a manual run, which waits for no parents, so it would bypass `after`. */
@@ -223,7 +224,7 @@ function lackOfParents({ needsSinceMs }: ListedRun['run'], { job, arrived = [] }
   const missing = needsSinceMs === undefined ? [] : missingParents(job, arrived, needsSinceMs);
   if (missing.length === 0) return undefined;
   const lack = `the run waited for ${missing.join(' and ')}, which ${missing.length === 1 ? 'has' : 'have'} not ended as the job needs (after)`;
-  return new CodedError('conflict', `${lack}; to run the job all the same: carillon job run ${job.name}`);
+  return new CodedError('conflict', `${lack}; to run the job anyway: carillon job run ${job.name}`);
 }
 
 /** A replay keeps the original run's overrides and scheduled time. */

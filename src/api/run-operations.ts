@@ -30,7 +30,7 @@ async function runJob(context: ApiContext, call: Call): Promise<Answer> {
   const { name } = call;
   const wanted = hasForeignBody(call) ? null : readWantedChange(call);
   if (wanted === null) return runAsItIs(context, call);
-  await mustBeKnownToAll(context, 'runs that are not as their job says', 4);
+  await mustBeKnownToAll(context, 'per-run overrides', 4);
   const view = await backend.jobToRun(name, true);
   if (view === undefined) throw unknownJob(name);
   const { scheduled_at: scheduledAt, ...given } = wanted;
@@ -38,13 +38,13 @@ async function runJob(context: ApiContext, call: Call): Promise<Answer> {
   const time = scheduledAt === undefined ? {} : { scheduledAtMs: readPast(scheduledAt, clock) };
   const written = writtenTerms(wanted);
   const hasTerms = Object.keys(written).length > 0;
-  if (hasTerms) await mustBeKnownToAll(context, 'runs that begin later or have a key', 9);
+  if (hasTerms) await mustBeKnownToAll(context, 'delayed runs and run keys', 9);
   if (hasTerms && scheduledAt !== undefined)
     throw fault(
       'scheduled_at',
       scheduledAt,
-      'this alone',
-      'makes up for a past time, and has neither a time to come nor a key',
+      'scheduled_at without enqueue options',
+      'cannot be used together with at, delay, priority or a key',
     );
   const terms = hasTerms ? { terms: readTerms(written, clock, view.job) } : {};
   const change = changeOf(fullJob(view.job), given, payloadText(call));
@@ -124,7 +124,7 @@ async function runAnswer(context: ApiContext, accepted: Extract<Submitted, { rea
     ...writeJob(finished?.job ?? accepted.job, context.clock.now()),
     ...(isRepeated === true ? { repeated: true } : {}),
   };
-  if (finished === null) return problem('not-found', `run ${id} is no longer kept: its job was deleted meanwhile`);
+  if (finished === null) return problem('not-found', `run ${id} is no longer retained: its job was deleted`);
   if (finished === undefined) {
     // The run is still active; point the client to it.
     const headers = { Location: `${jobPath(name)}/runs/${id}` };
@@ -151,7 +151,7 @@ async function runLine(context: ApiContext, call: Call): Promise<Answer> {
   const { backend } = context;
   const { command, ...rest } = readWantedChange(call) ?? {};
   if (command === undefined) {
-    const fault = { field: 'command', value: null, allowed: 'the line to run', message: 'is missing' };
+    const fault = { field: 'command', value: null, allowed: 'the command to run', message: 'is missing' };
     throw invalid('exec', [fault]);
   }
   const change = changeOf(LINES_JOB, { command, ...rest }, payloadText(call));

@@ -27,10 +27,10 @@ export function readTerms(wanted: Wanted, clock: WallClock, { key: ownKey }: Pic
     priority,
   } = readFields(TERMS, wanted);
   if (at !== undefined && delayMs !== undefined)
-    throw fault('delay', wanted['delay'], 'at or delay', 'stands beside at');
+    throw fault('delay', wanted['delay'], 'at or delay', 'cannot be used together with at');
   const needsKey = keyForMs === undefined ? 'on_same_key' : 'key_for';
   if ((key ?? ownKey) === '' && (keyForMs !== undefined || onSameKey !== undefined))
-    throw fault(needsKey, wanted[needsKey], 'this with a key', 'has no key');
+    throw fault(needsKey, wanted[needsKey], 'this field together with key', 'requires a key');
   return {
     // A time that has just passed starts immediately, to allow for clock skew.
     ...(at === undefined ? {} : { atMs: readToCome('at', at, clock, CATCH_UP_WINDOW_MS) }),

@@ -44,7 +44,7 @@ async function setSecret(context: ApiContext, call: Call): Promise<Answer> {
   const intent = { type: 'set-record', kind: 'secret', name, value: { sealed: box.seal(name, value) } } as const;
   done(await submit(context, call, intent, { body: box.fingerprint(value) }), 'record');
   const isShort = value.length < MASKED_CHARACTERS_MIN;
-  const short = `shorter than ${MASKED_CHARACTERS_MIN} characters: outputs of jobs show it if they print it`;
+  const short = `shorter than ${MASKED_CHARACTERS_MIN} characters: it is not masked in job output`;
   const headers = warningHeader([...(isShort ? [short] : []), ...warnings]);
   return { status: 200, headers, body: writeSecret(await find(context, name), box) };
 }
@@ -63,7 +63,7 @@ async function rekeySecrets(context: ApiContext, call: Call): Promise<Answer> {
   const closed = opened.filter(({ value }) => value === undefined).map(({ name }) => name);
   if (closed.length > 0) {
     const names = `${closed.slice(0, 10).join(', ')}${closed.length > 10 ? ` and ${closed.length - 10} more` : ''}`;
-    const remedy = 'start this server with the earlier key in --other-cluster-key-file, or set them again';
+    const remedy = 'start this server with the previous key in --other-cluster-key-file, or set the secrets again';
     throw new CodedError('conflict', `a key that this server does not have encrypts ${names}: ${remedy}`);
   }
   for (const { name, sealed, value = '' } of opened) {
@@ -86,10 +86,11 @@ export function secretWarnings(
   const lackingHere = secretNamesIn(job.webhookSecret).filter((name) => !backend.hasSecret(name));
   const plain = secrets === undefined ? [] : plainSecretsOf(job);
   return [
-    ...(named.length > SECRETS_MAX ? [`names ${named.length} secrets: runs fail with more than ${SECRETS_MAX}`] : []),
+    ...(named.length > SECRETS_MAX ? [`uses ${named.length} secrets: runs fail with more than ${SECRETS_MAX}`] : []),
     ...lacking.map((name) => `there is no secret ${name} yet: runs fail until carillon secret set ${name} makes it`),
     ...lackingHere.map(
-      (name) => `there is no secret ${name} yet: the webhook is closed until carillon secret set ${name} makes it`,
+      (name) =>
+        `there is no secret ${name} yet: the webhook rejects requests until you run carillon secret set ${name}`,
     ),
     ...misnamedSecrets(job.executor, config).map((text) => `${shorten(text, 80)} ${STAYS}`),
     ...(mentionsSecrets(job.processors) ? ['processors get no secrets: secret:NAME stays text there'] : []),
@@ -104,8 +105,7 @@ export const SECRETS_LEVEL = 8;
 const TOO_EARLY =
   'secret:NAME stays text, since not every server knows secrets yet: put the job again after the upgrade';
 const STAYS = `stays text: the name of a secret has ${RECORD_NAME}; and commands get secrets by env, since others can read a command line`;
-const ADVICE =
-  'store it by carillon secret set NAME, and write secret:NAME in its place; a command gets it as a variable of env';
+const ADVICE = 'store it with carillon secret set NAME and use secret:NAME instead; pass it to a command through env';
 
 function plainSecretsOf({ executorConfig, env }: Job): readonly string[] {
   const parts = { executor_config: executorConfig, env };
@@ -135,7 +135,7 @@ function readValue({ body }: Call): string {
           ? `has ${Buffer.byteLength(value)} bytes`
           : undefined;
   if (message === undefined) return value as string;
-  const allowed = `a text of 1 to ${VALUE_BYTES_MAX} bytes, in the field value of the body`;
+  const allowed = `a string of 1 to ${VALUE_BYTES_MAX} bytes in the value field of the body`;
   throw invalid('the secret', [{ field: 'value', value: null, allowed, message }]);
 }
 

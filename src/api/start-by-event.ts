@@ -26,7 +26,7 @@ async function callHook(context: ApiContext, call: Call): Promise<Answer> {
   const job = (await backend.jobToRun(call.name, true))?.job;
   const secret = await secretOf(context, job === undefined ? '' : startsBy(job).webhookSecret);
   if (!isKnownTo(call, secret) || job === undefined)
-    throw new CodedError('not-found', 'there is no such webhook: either the job or the secret is another one');
+    throw new CodedError('not-found', 'there is no such webhook: the job name or the secret is wrong');
   return acceptedEvent(await startByEvent(context, { ...call, requestId: call.hook?.delivery }, job));
 }
 

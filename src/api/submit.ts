@@ -42,7 +42,7 @@ export async function submit(
 /** Narrows a result to the expected type. Throws if the state machine refused the intent. */
 export function done<Type extends Result['type']>(result: Submitted, type: Type) {
   if (result.type === 'refused') throw new RefusalError(result.code, result.message);
-  assert(result.type === type, `a result of another kind: ${result.type}`);
+  assert(result.type === type, `unexpected result type: ${result.type}`);
   return result as Extract<Submitted, { readonly type: Type }>;
 }
 

@@ -21,8 +21,12 @@ export function refuseLate(context: ApiContext, { until }: Call): Answer | undef
   }
   const { nowMs } = clock;
   if (nowMs <= untilMs) return undefined;
-  const times = `meant until ${writeInstant(untilMs)}, and here it is ${writeInstant(nowMs)}`;
-  return problem('invalid', `nothing was done: the request was ${times}. Send it again, or compare the clocks`, {
-    status: 408,
-  });
+  const times = `its deadline was ${writeInstant(untilMs)}, and the server time is ${writeInstant(nowMs)}`;
+  return problem(
+    'invalid',
+    `nothing was done because the request expired: ${times}. Send it again, or check for clock skew`,
+    {
+      status: 408,
+    },
+  );
 }

@@ -26,7 +26,7 @@ const ID_LENGTH_MAX = 200;
 
 export async function doWork(context: ApiContext, { body }: Call): Promise<Answer> {
   const { workers, backend } = context;
-  if (workers === null) throw new CodedError('internal', 'this server looks after no workers');
+  if (workers === null) throw new CodedError('internal', 'this server has no worker registry');
   const call = readWorkerCall(parseJson(body), decodeText(body, 'the body'));
   for (const name of call.jobs) {
     // A rejection stops the worker, so catch up before rejecting: the job may have just been saved elsewhere.
@@ -34,7 +34,7 @@ export async function doWork(context: ApiContext, { body }: Call): Promise<Answe
     const job = (await backend.jobToRun(name, true))?.job;
     if (job === undefined) throw new CodedError('not-found', noSuch('job', shorten(name, 78)));
     if (job.executor === 'worker') continue;
-    const advice = `put it with the executor worker, so that programs do its work`;
+    const advice = 'set its executor to worker, so that workers can process it';
     throw new CodedError('conflict', `job ${name} has the executor ${job.executor}: ${advice}`);
   }
   return { status: 200, headers: {}, body: writeAnswer(await awaitWork(context, workers, call)) };
@@ -74,7 +74,7 @@ export function readWorkerCall(value: Json, written = JSON.stringify(value)): Wo
   const document = documentOf(value);
   const { worker, jobs, name = 'worker', slots = 1, place = null, runs = [], wait = '10s' } = document;
   if (typeof worker !== 'string' || !/^[0-9a-f]{32}$/.test(worker))
-    wrong('worker', worker, '32 random characters from 0 to 9 and a to f');
+    wrong('worker', worker, '32 random lowercase hex digits');
   const names = textsIn(jobs);
   if (names === undefined || names.length === 0 || names.length > JOBS_MAX)
     wrong('jobs', jobs, `a list of 1 to ${JOBS_MAX} names of jobs`);
@@ -85,7 +85,7 @@ export function readWorkerCall(value: Json, written = JSON.stringify(value)): Wo
   const tagTexts = isJsonMap(tags) ? textsIn(Object.values(tags)) : undefined;
   const tagBytes = Buffer.byteLength([...Object.keys(documentOf(tags)), ...(tagTexts ?? [])].join(''));
   if (tagTexts === undefined || tagTexts.length > TAGS_MAX || tagBytes > TAGS_BYTES_MAX)
-    wrong('tags', tags, `an object of at most ${TAGS_MAX} texts, with ${TAGS_BYTES_MAX} bytes in all`);
+    wrong('tags', tags, `an object with at most ${TAGS_MAX} string values and ${TAGS_BYTES_MAX} bytes in total`);
   const waitMs = typeof wait === 'string' ? (parseDuration(wait) ?? -1) : -1;
   if (waitMs < 0 || waitMs > WAIT_MS_MAX) wrong('wait', wait, 'a duration from 0s to 10s');
   const list = Array.isArray(runs) ? (runs as readonly Json[]) : undefined;
@@ -96,7 +96,7 @@ export function readWorkerCall(value: Json, written = JSON.stringify(value)): Wo
   const read = (list ?? [])
     .slice(0, RUNS_MAX)
     .map((run, index) => readRun(documentOf(run), texts[index] ?? '', `runs[${index}]`, wrong));
-  if (faults.length > 0) throw invalid('the call of a worker', faults.slice(0, FAULTS_MAX));
+  if (faults.length > 0) throw invalid('the worker request', faults.slice(0, FAULTS_MAX));
   return {
     worker: worker as string,
     name: name as string,

@@ -139,7 +139,7 @@ function readPauseQuery({ name, query }: Pick<Call, 'name' | 'query'>) {
       'all',
       query['all'],
       'the name of a job, or one metadata[name]=value, or all=true',
-      'it must be said which jobs are meant',
+      'specify which jobs this applies to',
     );
   if (reason.length > REASON_MAX) throw fault('reason', reason, `at most ${REASON_MAX} characters`, 'is too long');
   const of: PauseChange['of'] =

@@ -29,7 +29,7 @@ test('a backup comes as a file that is whole, with a warning if no leader confir
     ['head', 'row', 'end'],
   );
   assert.match(file.header('Content-Disposition') ?? '', /filename="carillon-dev-\d{8}T\d{6}Z\.jsonl\.gz"/);
-  assert.match(file.header('Carillon-Warning') ?? '', /no leader confirms/);
+  assert.match(file.header('Carillon-Warning') ?? '', /no leader could confirm/);
 });
 
 test('the record of who did what has each backup', async () => {

@@ -117,7 +117,7 @@ test('a day on which a job expires is said to be over when it begins', () => {
   const { job, warnings } = read({ expires_at: '2026-12-24' });
 
   assert.equal(writeInstant(Number(job.expiresAtMs)), '2026-12-24T00:00:00Z');
-  assert.match(warnings.join(), /expires_at 2026-12-24 is the beginning of that day/);
+  assert.match(warnings.join(), /expires_at 2026-12-24 means the start of that day/);
 });
 
 test('a child needs no schedule', () => {

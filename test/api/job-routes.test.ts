@@ -102,7 +102,7 @@ test('PUT takes the name of the address where the document has none, and says so
 
   assert.equal(at(without.json, 'name'), 'other');
   assert.equal(at(differing.json, 'name'), 'job_name');
-  assert.match(String(differing.headers['carillon-warning']), /the address names other, the document job_name/);
+  assert.match(String(differing.headers['carillon-warning']), /the URL specifies job other but the document job_name/);
   assert.deepEqual([...backend.stored.keys()], ['other', 'job_name']);
 });
 

@@ -17,6 +17,6 @@ for (const [text, expected] of [
 
 for (const text of ['', 'host:4222', 'http://host', 'nats://', 'nats://a,']) {
   test(`'${text}' is refused`, () => {
-    assert.throws(() => parseNatsAddress(text), { code: 'invalid', message: /is not an address of NATS/ });
+    assert.throws(() => parseNatsAddress(text), { code: 'invalid', message: /is not a NATS URL/ });
   });
 }

@@ -39,7 +39,7 @@ test('output that NATS cannot carry ends with an error that says what to do', as
   const heard = await logsOf('\u0001'.repeat(20_000));
 
   assert.equal(codeOf(heard.at(-1) as Msg), '413');
-  assert.match(heard.at(-1)?.string() ?? '', /larger than the 65536 bytes that NATS carries: raise its max_payload/);
+  assert.match(heard.at(-1)?.string() ?? '', /exceeds the NATS message limit of 65536 bytes: raise max_payload/);
 });
 
 /** A cluster whose followers are counted, under a clock of the test. */

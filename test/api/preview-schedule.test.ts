@@ -51,7 +51,7 @@ test('several lines and H are previewed, and the warning says whose times these 
 
   assert.match(String(at(json, 'meaning')), /^at 03:00 from Monday to Friday; at 05:\d\d on day 30/);
   assert.equal(at(json, 'times.0.utc'), '2026-11-26T03:00:00Z');
-  assert.match(String(headers['carillon-warning']), /^H and ~ are other numbers for each job/);
+  assert.match(String(headers['carillon-warning']), /^H and ~ resolve to different values for each job/);
   const hourly = await call('GET', pathOf({ schedule: '@every 1h', count: '1' }));
   assert.equal(hourly.headers['carillon-warning'], undefined);
   const never = await call('GET', pathOf({ schedule: '0 3 30 2 *\n0 5 31 4 *' }));

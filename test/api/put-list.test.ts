@@ -92,7 +92,7 @@ test('a failure that is about no job is the answer to the call', async () => {
 });
 
 for (const [what, body, detail] of [
-  ['501 jobs', Array(501).fill(job('a')), /^the list has 501 jobs: at most 500 are taken at once/],
+  ['501 jobs', Array(501).fill(job('a')), /^the list has 501 jobs, but the limit is 500 per request/],
   ['600 KB', [job('a', { command: 'x'.repeat(600_000) })], /^the list has 6000\d\d bytes: at most 524288 are taken/],
 ] as const) {
   test(`a list of ${what} is refused with the limit`, async () => {

@@ -19,7 +19,7 @@ test('no run is repeated if a filter of the call would be ignored', async () => 
 
   assert.deepEqual([misspelt.status, misplaced.status, backend.submissions], [400, 400, []]);
   assert.equal(at(misspelt.json, 'detail'), 'unknown field: jbo (did you mean job?)');
-  assert.match(String(at(misplaced.json, 'detail')), /filters belong in the address/);
+  assert.match(String(at(misplaced.json, 'detail')), /filters belong in the query string/);
 });
 
 test('over NATS the filters are the message', async () => {

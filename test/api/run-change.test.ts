@@ -135,7 +135,7 @@ test('more than a run may be given is refused with the largest field, its size a
   const together = await call('POST', '/v1/exec', { payload: `${half}x`, command: half });
 
   assert.deepEqual([large.status, together.status, backend.submissions.length], [400, 400, 0]);
-  const allowed = 'allowed: 65536 bytes for all that one run is given';
+  const allowed = 'allowed: 65536 bytes for all overrides of a run';
   assert.equal(at(large.json, 'detail'), `the run of job a: payload: has 70000 bytes; ${allowed}`);
   assert.match(String(at(together.json, 'detail')), /payload: has 40001 bytes, with the other fields 80001; allowed/);
 });

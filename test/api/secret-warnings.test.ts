@@ -12,7 +12,7 @@ const SAID: readonly (readonly [changes: Partial<Job>, said: RegExp])[] = [
   [{ env: { A: 'secret:db' } }, /^there is no secret db yet: runs fail until carillon secret set db makes it$/],
   [{ env: { A: 'secret:a/b' } }, /^secret:a\/b stays text/],
   [{ executorConfig: { command: `login ${INSIDE}` } }, /^\$\{secret:db\} stays text: .* commands get secrets by env/],
-  [{ env: { DB_PASSWORD: 'x' } }, /^env\.DB_PASSWORD holds a secret in plain text: store it by carillon secret set/],
+  [{ env: { DB_PASSWORD: 'x' } }, /^env\.DB_PASSWORD holds a secret in plain text: store it with carillon secret set/],
   [{ processors: { http: { headers: 'secret:known' } } }, /^processors get no secrets/],
 ];
 

@@ -118,7 +118,10 @@ test('whoever makes a token hears which doors ask for none', async () => {
   Object.assign(context.access, { apiToken: () => 'x', natsRole: null });
   const closed = await call('POST', '/v1/tokens/b', { role: 'viewer' });
 
-  assert.match(String(open.headers['carillon-warning']), /HTTP without a token.*--api-token-file.*NATS.*--nats-role/);
+  assert.match(
+    String(open.headers['carillon-warning']),
+    /HTTP requests without a token.*--api-token-file.*NATS.*--nats-role/,
+  );
   assert.equal(closed.headers['carillon-warning'], undefined);
 });
 

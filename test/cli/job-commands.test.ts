@@ -268,7 +268,7 @@ for (const [url, expected] of [
   ['nats://secret@127.0.0.1:PORT', /^carillon: cannot reach nats:\/\/127\.0\.0\.1:[0-9]+: .*CARILLON_URL\n$/],
   ['ftp://x', /^carillon: 'ftp:\/\/x' leads to no server: write http:\/\/host:8080 or nats:\/\/host:4222\n$/],
   ['localhost', /'localhost' leads to no server: write http:\/\/localhost:8080 or nats:\/\/localhost:4222\n$/],
-  ['nats://', /^carillon: 'nats:\/\/' is not an address of NATS/],
+  ['nats://', /^carillon: 'nats:\/\/' is not a NATS URL/],
 ] as const) {
   test(`a server that cannot be had at ${url} is one clear line and 125`, async () => {
     const address = url.replace('PORT', String(await freePort()));

@@ -38,6 +38,6 @@ test('a second token of a name is refused, and the first one stays', async () =>
 
   const second = await admin('token', 'create', 'x', '--role', 'operator');
 
-  assert.match(second.error, /there is a token 'x' already, .*carillon token revoke x/);
+  assert.match(second.error, /token 'x' already exists, .*carillon token revoke x/);
   assert.match((await cli(['whoami'], '', as(first.out.trim()))).out, /ROLE +viewer\nONLY +-\nEXPIRES +in (89|90)d/);
 });

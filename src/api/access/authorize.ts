@@ -63,7 +63,7 @@ export async function admit(context: ApiContext, door: Door, operation: Operatio
       messages: {
         ...messages,
         test(job) {
-          if (job === null) throw forbid('receivers of all jobs');
+          if (job === null) throw forbid('the notification channels of all jobs');
           return messages.test(job);
         },
       },
@@ -106,7 +106,7 @@ function forbidden(why: string, flags = ''): CodedError {
 
 function callerOf({ token, hasToken }: Rights): string {
   if (token !== undefined) return `token ${token.name}`;
-  return hasToken === true ? 'the token of --api-token-file' : 'a call without a token';
+  return hasToken === true ? 'the token of --api-token-file' : 'a request without a token';
 }
 
 /** Ends streams and downloads once the token is invalid. Heartbeats ensure a check every few seconds. */

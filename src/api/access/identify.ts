@@ -65,7 +65,7 @@ const NONE: Stranger = {
   advice: `this node asks for its API token, and got none: ${HOW}`,
 };
 const OTHER: Stranger = {
-  reason: 'its token is another one',
+  reason: 'its token is invalid',
   advice: `this node asks for its API token, and got another one: ${HOW}`,
 };
 const ANOTHER = 'an admin makes another one by: carillon token create';

@@ -82,7 +82,7 @@ export async function judged<Wanted extends Intent>(judging: Judging, intent: Wa
     case 'set-record':
     case 'note':
     case 'set-settings':
-      throw refuse('what holds for all jobs');
+      throw refuse('cluster-wide resources');
     default:
       return unreachable(intent);
   }
@@ -145,7 +145,7 @@ async function judgedPut(
   const stored = await ownJob(judging, job.name);
   const heard = stored === undefined ? [] : startsBy(stored.job).subjects;
   const subject = startsBy(job).subjects.find((one) => !heard.includes(one));
-  if (subject !== undefined) throw refuse(`subject ${subject} of NATS`, 'its messages may be for others');
+  if (subject !== undefined) throw refuse(`subject ${subject} of NATS`, 'its messages may be intended for other jobs');
   const known = stored === undefined ? [] : startsBy(stored.job).parents;
   for (const name of startsBy(job).parents.filter((parent) => !known.includes(parent))) {
     const parent = beside.get(name);
@@ -166,10 +166,10 @@ function mustNameOwnSecrets({ limits, refuse }: Judging, job: Job, named: readon
   const foreign = named.find((name) => !fitsSecret(limits, name));
   if (foreign === undefined) return;
   const { secrets = [] } = limits;
-  const why = secrets.length === 0 ? 'its jobs may name no secrets' : `its jobs may name ${secrets.join(', ')}`;
+  const why = secrets.length === 0 ? 'its jobs may not use secrets' : `its jobs may name ${secrets.join(', ')}`;
   throw refuse(`secret ${foreign} in job ${job.name}`, why);
 }
 
 function suWhy({ su = [] }: TokenLimits): string {
-  return su.length === 0 ? 'its jobs may not have su' : `su of its jobs may be ${su.join(', ')} or missing`;
+  return su.length === 0 ? 'its jobs may not use su' : `su of its jobs may be ${su.join(', ')} or missing`;
 }

@@ -51,10 +51,10 @@ async function createToken(context: ApiContext, call: Call): Promise<Answer> {
       throw error;
     // This also covers a retry whose first response, with the token in it, was lost.
     const advice = `revoke it, or choose another name: carillon token revoke ${name}`;
-    throw new CodedError('conflict', `there is a token '${name}' already, which is shown once only: ${advice}`);
+    throw new CodedError('conflict', `token '${name}' already exists, and its value cannot be shown again: ${advice}`);
   });
   const made = (await context.backend.tokens()).find((token) => token.value.hash === hash);
-  if (made === undefined) throw new CodedError('conflict', `token '${name}' was revoked meanwhile`);
+  if (made === undefined) throw new CodedError('conflict', `token '${name}' was revoked concurrently`);
   const body = { ...writeToken(made), token: text };
   return { status: 201, headers: warningHeader(openDoors(context.access)), body };
 }
@@ -84,8 +84,8 @@ function writeRights({ role, limits = {}, expiresMs }: Records['token']) {
 /** Warns about transports that require no token, which the token's creator may assume are protected. */
 function openDoors({ apiToken, natsRole }: Access): readonly string[] {
   const http =
-    'calls over HTTP without a token still have all rights on this server: to ask for one, start each server with --api-token-file';
-  const nats = `calls over NATS without a token still have the role ${natsRole} on this server: to change that, start each server with --nats-role`;
+    'HTTP requests without a token still have full access on this server: to require a token, start each server with --api-token-file';
+  const nats = `NATS requests without a token still have the role ${natsRole} on this server: to change that, start each server with --nats-role`;
   return [...(apiToken === null ? [http] : []), ...(natsRole === null ? [] : [nats])];
 }
 
@@ -105,7 +105,7 @@ function readTokenWish(body: Uint8Array, clock: WallClock): Omit<Records['token'
   const sent = body.byteLength === 0 ? {} : parseJson(body);
   if (sent === null || typeof sent !== 'object' || Array.isArray(sent))
     throw invalid('the token', [
-      { field: '', value: null, allowed: '{"role": "viewer"}', message: 'is no JSON object' },
+      { field: '', value: null, allowed: '{"role": "viewer"}', message: 'is not a JSON object' },
     ]);
   const given = Object.fromEntries(Object.entries(sent).filter(([, value]) => value !== null && value !== ''));
   const faults: Fault[] = [];
@@ -115,13 +115,18 @@ function readTokenWish(body: Uint8Array, clock: WallClock): Omit<Records['token'
   const names = Object.keys(FIELDS);
   for (const [field, value] of Object.entries(given))
     if (!Object.hasOwn(FIELDS, field) && !BESIDE.includes(field))
-      fail(field, value, nearestName(field, names) ?? names.join(', '), 'is no field of a token');
+      fail(field, value, nearestName(field, names) ?? names.join(', '), 'is not a field of a token');
 
   const role = readRole(given['role'], fail);
   const limits = readLimits(given, fail);
   const expiresMs = readExpiry(given['expires'], clock, fail);
   if (limits !== undefined && role === 'admin')
-    fail('role', role, 'viewer, runner or operator', 'cannot have limits: an admin could make a token without them');
+    fail(
+      'role',
+      role,
+      'viewer, runner or operator',
+      'cannot be restricted: an admin could create an unrestricted token',
+    );
   if (faults.length > 0) throw invalid('the token', faults.slice(0, FAULTS_MAX));
   return {
     role,
@@ -167,7 +172,7 @@ function readPairs(field: string, given: Json, fail: Fail): Readonly<Record<stri
   const pairs = given !== null && typeof given === 'object' && !Array.isArray(given) ? Object.entries(given) : [];
   const isText = (pair: readonly [string, Json]): pair is [string, string] => typeof pair[1] === 'string';
   if (pairs.length > 0 && pairs.length <= LIST_MAX && pairs.every(isText)) return Object.fromEntries(pairs);
-  fail(field, given, 'an object with texts, such as {"team": "db"}');
+  fail(field, given, 'an object with string values, such as {"team": "db"}');
   return {};
 }
 

@@ -32,7 +32,7 @@ export async function readJob(
   isLinearizable: boolean,
 ): Promise<JobRow | undefined> {
   const outcome = await askPromise(state, { type: 'read-job', name, isLinearizable }, READ_MS);
-  if (outcome.type !== 'answer') throw new CodedError(outcome.code, `job ${name} was not read: try again`);
+  if (outcome.type !== 'answer') throw new CodedError(outcome.code, `could not read job ${name}: try again`);
   return outcome.answer.type === 'job' ? (outcome.answer.job ?? undefined) : refuse(outcome.answer);
 }
 
@@ -55,7 +55,7 @@ function indexOf(answer: StoredAnswer): number {
 }
 
 function refuse(answer: StoredAnswer): never {
-  if (answer.type !== 'unreadable') throw new Error(`the state answered with ${answer.type}`);
-  const why = answer.code === 'overloaded' ? 'too many reads wait' : 'no leader confirms it';
-  throw new CodedError(answer.code, `nobody can say now what the newest state is (${why}): try again in a moment`);
+  if (answer.type !== 'unreadable') throw new Error(`unexpected response from the state actor: ${answer.type}`);
+  const why = answer.code === 'overloaded' ? 'too many pending reads' : 'no leader confirms it';
+  throw new CodedError(answer.code, `cannot confirm the latest state (${why}): try again in a moment`);
 }

@@ -64,7 +64,7 @@ export function logCheck(isDiskHanging: boolean): Check {
   return {
     name: 'log',
     isOk: !isDiskHanging,
-    detail: isDiskHanging ? 'the disk has not written the log for seconds' : '',
+    detail: isDiskHanging ? 'log writes to the disk have been stalled for several seconds' : '',
   };
 }
 
@@ -80,7 +80,7 @@ function nameOf(reader: DiskReader, node: string): string {
 export function stateCheck(reader: DiskReader, nowMs: number): Check {
   const { appliedIndex = 0, restoring, quarantined, applyFailedMs = 0 } = reader.get<MetaRow>(keys.meta) ?? {};
   if (appliedIndex === 0)
-    return { name: 'state', isOk: false, detail: 'this server has no state yet: the leader sends it' };
+    return { name: 'state', isOk: false, detail: 'this server has no state yet: waiting for the leader to send it' };
   const warnings = [
     restoring !== undefined && WHY_HELD,
     quarantined !== undefined &&
@@ -104,7 +104,7 @@ export function sessionCheck(
   if (slots === 0) return { name, isOk: true, detail: 'not needed: the node has no slots' };
   const row = reader.get<NodeRow>(keys.node(node));
   const isOk = row?.isOpen === true && row.boot === boot;
-  return { name, isOk, detail: isOk ? '' : 'the leader has not opened the session of this start yet' };
+  return { name, isOk, detail: isOk ? '' : 'the leader has not opened a session for this node since it started' };
 }
 
 /**

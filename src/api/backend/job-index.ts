@@ -82,7 +82,7 @@ export class JobIndex {
       this.#hear(told);
     });
     for (let waitedMs = 0; !hasHeard || toldIndex() < index; waitedMs += 1) {
-      if (waitedMs >= TOLD_MS_MAX) throw new CodedError('deadline', 'nobody tells what has changed: try again');
+      if (waitedMs >= TOLD_MS_MAX) throw new CodedError('deadline', 'timed out waiting for the change feed: try again');
       await pauseFor(1);
     }
   }
@@ -136,7 +136,7 @@ export class JobIndex {
     for (let waitedMs = 0; ; waitedMs += 1) {
       this.#mayRead();
       if ((reader.get<MetaRow>(keys.meta)?.appliedIndex ?? 0) >= index) return;
-      if (waitedMs >= TOLD_MS_MAX) throw new CodedError('deadline', 'the new state is not read yet: try again');
+      if (waitedMs >= TOLD_MS_MAX) throw new CodedError('deadline', 'the new state is not readable yet: try again');
       await pauseFor(1);
     }
   }

@@ -124,7 +124,7 @@ export class ServerBackend implements Backend {
   async submit(submission: Submission, waitMs?: number): Promise<Submitted | Failed> {
     const message = { type: 'submit', submission, ...(waitMs === undefined ? {} : { waitMs }) } as const;
     const outcome = await askPromise(this.#options.calls, message, SUBMIT_MS + (waitMs ?? 0));
-    if (outcome.type === 'failed') return unknown('the call was taken and not answered');
+    if (outcome.type === 'failed') return unknown('the request was accepted but not answered');
     const answer = outcome.answer as SubmitAnswer;
     if (answer.type === 'failed') return answer.code === 'no-leader' ? this.#withoutLeader(answer) : answer;
     return answer.finished === undefined ? answer.result : { ...answer.result, finished: answer.finished };
@@ -374,7 +374,7 @@ export class ServerBackend implements Backend {
     await this.#stored();
     refusePartial(this.#reader.get<MetaRow>(keys.meta) ?? {});
     if (this.#backups >= BACKUPS_MAX)
-      throw new CodedError('overloaded', `this server makes ${BACKUPS_MAX} backups already: ask another one`);
+      throw new CodedError('overloaded', `this server is already running ${BACKUPS_MAX} backups: try another server`);
     return this.#takeBackup(wanted);
   }
 

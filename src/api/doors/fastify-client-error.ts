@@ -26,6 +26,6 @@ export function answerBroken(error: Error & { code?: string }, socket: Socket): 
 const LINGER_MS = 2_000;
 
 const BROKEN: ReadonlyMap<string, readonly [number, string]> = new Map([
-  ['HPE_HEADER_OVERFLOW', [431, `the headers have more than ${http.maxHeaderSize} bytes`]],
+  ['HPE_HEADER_OVERFLOW', [431, `the request headers exceed ${http.maxHeaderSize} bytes`]],
   ['ERR_HTTP_REQUEST_TIMEOUT', [408, 'the request took too long to arrive']],
 ]);

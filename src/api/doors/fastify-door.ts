@@ -94,7 +94,7 @@ export function createDoor(
     routerOptions: { maxParamLength: 1_024, ignoreTrailingSlash: false },
     clientErrorHandler: answerBroken,
     frameworkErrors: (error, _request, reply) => {
-      void sendAnswer(reply, problem('invalid', `the address cannot be read: ${error.message}`), undefined);
+      void sendAnswer(reply, problem('invalid', `invalid URL: ${error.message}`), undefined);
     },
   });
   // Further connections are closed immediately.
@@ -220,7 +220,10 @@ function takeAnyBody(instance: FastifyInstance): void {
   instance.addContentTypeParser('*', { parseAs: 'buffer' }, (request, body, done) => {
     const encoding = request.headers['content-encoding'];
     if (encoding === undefined || encoding === 'identity') return done(null, body);
-    const error = new CodedError('invalid', `Content-Encoding ${encoding.slice(0, 40)} is not read: send plain JSON`);
+    const error = new CodedError(
+      'invalid',
+      `Content-Encoding ${encoding.slice(0, 40)} is not supported: send plain JSON`,
+    );
     return done(error);
   });
 }
@@ -261,11 +264,11 @@ export function notFound(request: FastifyRequest, reply: FastifyReply): FastifyR
 function answerForError(error: unknown, context: ProbeContext): Answer {
   const { statusCode, code, message } = error as { statusCode?: number; code?: string; message?: string };
   if (code === 'FST_ERR_CTP_BODY_TOO_LARGE')
-    return problem('too-large', `the body has more than the ${BODY_BYTES_MAX} bytes that are taken, ${OF_A_JOB}`);
+    return problem('too-large', `the request body exceeds ${BODY_BYTES_MAX} bytes ${OF_A_JOB}`);
   if (statusCode !== undefined && statusCode >= 400 && statusCode < 500) {
-    return problem('invalid', message ?? 'the request cannot be read', { status: statusCode });
+    return problem('invalid', message ?? 'malformed request', { status: statusCode });
   }
-  return problemOf(error, context.log, 'the HTTP door failed');
+  return problemOf(error, context.log, 'an HTTP request failed');
 }
 
 export const JSON_TYPE = 'application/json; charset=utf-8';

@@ -23,7 +23,9 @@ export async function listen(
           cause,
         });
       case 'EACCES':
-        throw new CodedError('settings', `this user may not listen on ${place}: choose a port above 1023`, { cause });
+        throw new CodedError('settings', `permission denied to listen on ${place}: choose a port above 1023`, {
+          cause,
+        });
       case 'EADDRNOTAVAIL':
       case 'ENOTFOUND':
       case 'EAI_AGAIN':

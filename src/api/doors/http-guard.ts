@@ -67,7 +67,7 @@ export function foreignPage({ host, origin, proxied, site }: PageHeaders, isLoop
   if (origin === undefined || site === 'same-origin') return undefined;
   if (isSameHost(origin, host) || isSameHost(origin, proxied)) return undefined;
   const asked = shorten(proxied ?? host ?? 'no host', 100);
-  return `web pages of other hosts may not use this node: Origin is ${shorten(origin, 100)}, and ${asked} was asked. ${BEHIND_PROXY}`;
+  return `cross-origin requests are not allowed: Origin is ${shorten(origin, 100)}, but the requested host is ${asked}. ${BEHIND_PROXY}`;
 }
 
 const BEHIND_NAMED_PROXY =

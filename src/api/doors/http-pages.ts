@@ -62,7 +62,10 @@ export function addProbes(instance: FastifyInstance, backend: ProbeBackend): voi
   instance.get('/metrics', async ({ rights }, reply) => {
     // Metrics contain the names of all jobs.
     if (rights?.token?.value.limits !== undefined)
-      throw new CodedError('forbidden', 'metrics are of all jobs, and the token is for some: use one without limits');
+      throw new CodedError(
+        'forbidden',
+        'metrics cover all jobs, but this token is restricted to some: use an unrestricted token',
+      );
     return reply.type(METRICS).send(await backend.metrics());
   });
 }

@@ -9,5 +9,5 @@ export function parseNatsAddress(text: string): NatsDoor {
   const door = parseNatsUrl(text);
   if (door !== undefined) return door;
   const wrong = text.split(',').find((part) => parseNatsUrl(part) === undefined) ?? text;
-  throw new CodedError('invalid', `'${shorten(wrong, 100)}' is not an address of NATS: write nats://host:4222`);
+  throw new CodedError('invalid', `'${shorten(wrong, 100)}' is not a NATS URL: use the form nats://host:4222`);
 }

@@ -42,7 +42,7 @@ export class NatsCalls {
   /** Requests are handled concurrently, so a long run blocks no other. Returns the response that was sent. */
   async answer(operation: Operation, message: ServiceMsg): Promise<Answer> {
     if (this.#openCalls >= CALLS_MAX)
-      return this.#refuse(message, problem('overloaded', `${CALLS_MAX} calls are open`));
+      return this.#refuse(message, problem('overloaded', `${CALLS_MAX} requests are already in flight`));
     this.#openCalls += 1;
     try {
       const answer = await this.#perform(operation, message);
@@ -57,7 +57,7 @@ export class NatsCalls {
       this.#write(message, fitting);
       return fitting.answer;
     } catch (error) {
-      return this.#refuse(message, this.#fault('an answer could not be written', message, error));
+      return this.#refuse(message, this.#fault('a response could not be written', message, error));
     } finally {
       this.#openCalls -= 1;
       if (this.#openCalls === 0) this.#idle?.();
@@ -67,7 +67,7 @@ export class NatsCalls {
   /** Ends event streams, then waits up to `graceMs` for in-flight requests. */
   untilIdle(graceMs: number): Promise<void> {
     for (const message of this.#events.close()) {
-      this.#refuse(message, problem('stopped', 'this server stops: ask again for what follows'));
+      this.#refuse(message, problem('stopped', 'this server is shutting down: send the request again to resume'));
     }
     if (this.#openCalls === 0) return Promise.resolve();
     return new Promise((resolve) => {
@@ -138,7 +138,7 @@ function readCall(operation: Operation, { headers, data: body }: ServiceMsg): Ca
   if (operation.body !== undefined || body.byteLength === 0) return bare;
   const value = parseJson(body);
   if (value === null || typeof value !== 'object' || Array.isArray(value))
-    throw new CodedError('invalid', 'the body is not a JSON object: send {"name": …} and what else is asked for');
+    throw new CodedError('invalid', 'the body is not a JSON object: send {"name": …} with any other fields');
   const { name = '', id = '', ...query } = value as { readonly name?: unknown; readonly id?: unknown };
   if (typeof name === 'string' && typeof id === 'string') return { ...bare, query, name, id };
   const [field, wrong] = typeof name === 'string' ? ['id', id] : ['name', name];

@@ -76,7 +76,7 @@ export class NatsEvents {
         const bytesMax = connection.info?.max_payload ?? PAYLOAD_BYTES;
         // The id is a cursor that grows with the number of attempts, and cannot be truncated.
         if (Buffer.byteLength(text) + (told?.id.length ?? 0) + HEADERS_BYTES > bytesMax) {
-          const detail = `an event is larger than the ${bytesMax} bytes that NATS carries: raise its max_payload, or ask by HTTP`;
+          const detail = `an event exceeds the NATS message limit of ${bytesMax} bytes: raise max_payload, or use HTTP`;
           throw new CodedError('too-large', detail);
         }
         connection.publish(reply, text, { reply: inbox + HERE, headers });

@@ -102,7 +102,7 @@ export class JobSubjects {
         this.#index = index;
         this.#subscribe();
       } catch (error) {
-        this.#log.warn('the subjects of jobs cannot be read yet', { error: messageOf(error) });
+        this.#log.warn('job subjects cannot be read yet', { error: messageOf(error) });
         clock.after(RETRY_MS, () => {
           if (this.#connection !== null) this.#read();
         });
@@ -121,7 +121,7 @@ export class JobSubjects {
     for (const subject of this.#jobs.keys()) {
       if (this.#subscriptions.has(subject)) continue;
       const callback = (error: Error | null, message: Msg): void => {
-        if (error !== null) this.#log.warn(`NATS does not let this server read ${subject}`, { error: error.message });
+        if (error !== null) this.#log.warn(`NATS denied the subscription to ${subject}`, { error: error.message });
         else for (const name of this.#jobs.get(subject) ?? []) this.#buffer.add(name, this.#copyOf(message));
       };
       this.#subscriptions.set(subject, connection.subscribe(subject, { queue: this.#queueOf(subject), callback }));

@@ -20,9 +20,9 @@ interface Cut {
 
 /** JSON escaping can expand a character to six bytes. */
 const OUTPUTS: Cut = { warning: 'outputs show their ends only', apply: cutOutputs, shares: [1, 0.5, 0.15, 0] };
-const RESULTS: Cut = { warning: 'results of functions are left out', apply: leaveOutResults, shares: [0] };
+const RESULTS: Cut = { warning: 'function results are omitted', apply: leaveOutResults, shares: [0] };
 const JOBS: Cut = { warning: 'jobs show some of their fields only', apply: cutJobs, shares: [0] };
-const LISTS: Cut = { warning: 'lists show their first items only', apply: cutLists, shares: [0.9, 0.5, 0] };
+const LISTS: Cut = { warning: 'lists are truncated', apply: cutLists, shares: [0.9, 0.5, 0] };
 
 export interface FittingAnswer {
   readonly answer: Answer;
@@ -53,7 +53,7 @@ export function fitAnswer(operation: OperationRow, answer: Answer, bytesMax: num
     return { answer: { ...answer, headers }, text };
   }
   const advice = hasPages(operation)
-    ? 'ask for less with _start and _end, output_size_limit or limit'
+    ? 'request less with _start and _end, output_size_limit or limit'
     : 'ask by HTTP, or raise max_payload of the nats-server';
   const refusal = problem('too-large', `the answer is larger than the ${bytesMax} bytes that NATS carries: ${advice}`);
   return { answer: refusal, text: writeJson(refusal.body) };

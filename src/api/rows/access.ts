@@ -6,48 +6,48 @@ import { oneOf, plain } from '../query-kinds.ts';
 import { type MapParam, type OperationRow, param } from './row.ts';
 
 const RIGHTS = {
-  role: word(Object.keys(ROLES) as readonly Role[], 'what it may do'),
-  jobs: optional(listOf(text(), 'only jobs with such names; `*` stands for any text')),
-  labels: optional(mapOf(text(), 'only jobs with these labels')),
-  nodes: optional(mapOf(text(), 'only jobs that ask for nodes with these tags, and only such nodes')),
-  su: optional(listOf(text(), 'what `su` of its jobs may say')),
-  secrets: optional(listOf(text(), 'secrets that its jobs may name; `*` stands for any text')),
-  expires_at: orNull(time('until when the token works; null: until it is revoked')),
+  role: word(Object.keys(ROLES) as readonly Role[], 'the role, which determines permissions'),
+  jobs: optional(listOf(text(), 'job name patterns in scope; `*` matches any text')),
+  labels: optional(mapOf(text(), 'labels that jobs in scope must have')),
+  nodes: optional(mapOf(text(), 'node tags that jobs and nodes in scope must have')),
+  su: optional(listOf(text(), 'allowed values for the `su` option of its jobs')),
+  secrets: optional(listOf(text(), 'secrets that its jobs may use; `*` matches any text')),
+  expires_at: orNull(time('expiry time; null if it does not expire')),
 };
 
 const TOKEN_FIELDS = {
   name: text('the name of the token'),
   ...RIGHTS,
-  created_at: time('when it was made'),
-  by: optional(text('who made it, as far as the server knows')),
+  created_at: time('creation time'),
+  by: optional(text('who created it, if known')),
 };
 export const TOKEN = object(TOKEN_FIELDS, 'Token');
 export type TokenAnswer = ValueOf<typeof TOKEN>;
 
-export const NEW_TOKEN = object({ ...TOKEN_FIELDS, token: text('the token itself, which is shown this once') });
+export const NEW_TOKEN = object({ ...TOKEN_FIELDS, token: text('the token itself, shown only once') });
 
 export const WHOAMI = object(
   {
-    name: text('the name of the token, else the name that the caller or its proxy gives; may be empty'),
-    token: orNull(text('the name of the token; null: there is none, or it is the one of `--api-token-file`')),
+    name: text('the token name, or else the name reported by the caller or its proxy; may be empty'),
+    token: orNull(text('the token name; null without a token or with that of `--api-token-file`')),
     ...RIGHTS,
   },
   'Whoami',
 );
 export type Whoami = ValueOf<typeof WHOAMI>;
 
-const TAGS: MapParam = { isMap: true, meaning: 'only jobs that ask for nodes with these tags, and only such nodes' };
+const TAGS: MapParam = { isMap: true, meaning: 'node tags that jobs and nodes in scope must have' };
 
 export const ACCESS_OPERATIONS = {
   whoami: {
-    does: 'shows who asks, and what the caller may do',
+    does: 'shows the identity and permissions of the caller',
     role: 'viewer',
     http: ['GET /v1/whoami'],
     nats: 'cluster.whoami',
     answer: WHOAMI,
   },
   'token-list': {
-    does: 'lists the tokens of clients, without the tokens themselves',
+    does: 'lists client tokens, without their values',
     role: 'admin',
     http: ['GET /v1/tokens'],
     nats: 'token.list',
@@ -55,21 +55,27 @@ export const ACCESS_OPERATIONS = {
     isRead: true,
   },
   'token-create': {
-    does: 'makes a token for a client, and shows it this once',
+    does: 'creates a client token, which is shown only once',
     role: 'admin',
     http: ['POST /v1/tokens/:token'],
     nats: 'token.create',
     fields: {
-      role: param(oneOf(...(Object.keys(ROLES) as readonly Role[])), 'what it may do'),
-      jobs: param(plain, 'only jobs with these names, a list in which `*` stands for any text'),
-      labels: { isMap: true, meaning: 'only jobs with all of these labels' } as const satisfies MapParam,
+      role: param(oneOf(...(Object.keys(ROLES) as readonly Role[])), 'the role, which determines permissions'),
+      jobs: param(plain, 'a list of job name patterns to restrict the token to; `*` matches any text'),
+      labels: {
+        isMap: true,
+        meaning: 'restricts the token to jobs with all of these labels',
+      } as const satisfies MapParam,
       nodes: TAGS,
-      su: param(plain, 'a list of what `su` of its jobs may say; default: nothing for a token with limits'),
+      su: param(
+        plain,
+        'a list of allowed values for the `su` option of its jobs; default for a restricted token: none',
+      ),
       secrets: param(
         plain,
-        'a list of secrets that its jobs may name, in which `*` stands for any text; default: none for a token with limits',
+        'a list of secrets that its jobs may use; `*` matches any text; default for a restricted token: none',
       ),
-      expires: param(plain, '`90d`, `12h`, or a time; missing: it works until it is revoked'),
+      expires: param(plain, '`90d`, `12h`, or a time; default: no expiry'),
     },
     answer: NEW_TOKEN,
     status: 201,
@@ -77,7 +83,7 @@ export const ACCESS_OPERATIONS = {
     level: 8,
   },
   'token-revoke': {
-    does: 'ends a token on every server, and lists those that are left',
+    does: 'revokes a token on every server, and lists the remaining tokens',
     role: 'admin',
     http: ['DELETE /v1/tokens/:token'],
     nats: 'token.revoke',

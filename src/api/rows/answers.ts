@@ -20,29 +20,29 @@ import {
 export function pageOf<Item>(items: Shape<Item>) {
   return object({
     items: listOf(items),
-    next: orNull(text('the `cursor` of the next page; null: this is the last one')),
+    next: orNull(text('the `cursor` for the next page; null on the last page')),
   });
 }
 
 export const PROBLEM = object(
   {
-    type: text('`urn:carillon:problem:` and the code'),
-    title: text('what the code means'),
+    type: text('`urn:carillon:problem:` followed by the code'),
+    title: text('a short summary of the code'),
     status: whole('the HTTP status'),
-    code: text('for programs; see the errors'),
-    detail: text('what happened, to what, and what to do'),
+    code: text('the machine-readable error code'),
+    detail: text('a human-readable explanation'),
     errors: optional(
       listOf(
         object({
-          field: text('the field that is wrong'),
-          value: anything('what it held'),
-          allowed: text('what it may hold'),
-          message: text('what is wrong with it'),
+          field: text('the invalid field'),
+          value: anything('the submitted value'),
+          allowed: text('the allowed values'),
+          message: text('why the value is invalid'),
         }),
-        'each field that is wrong',
+        'one validation error per invalid field',
       ),
     ),
-    job: optional(anything('of `changed`: the job as it is stored, or null')),
+    job: optional(anything('for the code `changed`: the stored job, or null')),
   },
   'Problem',
 );
@@ -50,11 +50,13 @@ export type Problem = ValueOf<typeof PROBLEM>;
 
 export const PAUSE = object(
   {
-    reason: text('as it was given, or ``'),
-    since: time('when the pause began'),
-    until: orNull(time('when the pause ends; null: when somebody resumes')),
-    label: optional(orNull(text('`name=value` of the jobs that are paused; null: all jobs. Missing: this job alone'))),
-    by: optional(text('who paused, as far as the server knows')),
+    reason: text('the reason given; may be empty'),
+    since: time('when the pause started'),
+    until: orNull(time('when the pause ends; null if it lasts until resumed')),
+    label: optional(
+      orNull(text('the `name=value` label of the paused jobs; null for all jobs; absent for a single job')),
+    ),
+    by: optional(text('who paused, if known')),
   },
   'Pause',
 );
@@ -62,9 +64,9 @@ export type Pause = ValueOf<typeof PAUSE>;
 
 export const TAKEN = object(
   {
-    since: time('since when'),
-    until: time('until when, unless the job succeeds before'),
-    by: optional(text('who it is, as far as the server knows')),
+    since: time('when the problem was acknowledged'),
+    until: time('when the acknowledgement expires, unless the job succeeds first'),
+    by: optional(text('who acknowledged it, if known')),
   },
   'Taken',
 );
@@ -81,10 +83,10 @@ export const QUARANTINE = object(
 
 export const CHANGE = object(
   {
-    field: text('the field; options of the executor as `executor_config.command`'),
-    before: anything('what it was; null: nothing was set'),
-    after: anything('what it is since then'),
-    secret: optional(yesNo('the values are not shown, since they may hold a secret')),
+    field: text('the field name; executor options appear as `executor_config.command`'),
+    before: anything('the old value; null if unset'),
+    after: anything('the new value'),
+    secret: optional(yesNo('the values are redacted because they may contain a secret')),
   },
   'FieldChange',
 );

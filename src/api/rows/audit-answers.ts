@@ -17,29 +17,29 @@ import { JOB_DOCUMENT } from './job-answers.ts';
 
 export const AUDITED = object(
   {
-    id: text('never changes'),
-    at: time('when it was done'),
-    by: orNull(text('who did it, as far as the server knows')),
-    operation: text('by its name in the list of operations; empty: several'),
+    id: text('a stable ID'),
+    at: time('when it happened'),
+    by: orNull(text('the caller, if known')),
+    operation: text('the operation name; empty for a summary of several'),
     about: text('the name of the job, node, limit, token, secret or server; may be empty'),
-    run: optional(text('the run that was started or stopped')),
-    changes: optional(listOf(CHANGE, 'what differs since then')),
-    refused: optional(yesNo('the caller had no right to do it, and nothing was done')),
-    count: optional(whole('so many refusals, beyond those that are listed one by one')),
+    run: optional(text('the run that was started or cancelled')),
+    changes: optional(listOf(CHANGE, 'the changed fields')),
+    refused: optional(yesNo('the request was denied and had no effect')),
+    count: optional(whole('the number of further denied requests that are not listed individually')),
   },
   'Audited',
 );
 export type Audited = ValueOf<typeof AUDITED>;
 
-export const AUDIT_PAGE = extend(pageOf(AUDITED), { newest: text('the `after` of a later question') });
+export const AUDIT_PAGE = extend(pageOf(AUDITED), { newest: text('pass this as `after` to get only newer entries') });
 export type AuditPage = ValueOf<typeof AUDIT_PAGE>;
 
 const VERSION_FIELDS = {
-  version: whole('its number; later versions have greater ones'),
-  at: time('when the job became so'),
-  by: orNull(text('who made it so, as far as the server knows')),
-  current: yesNo('the job is so now'),
-  changes: listOf(CHANGE, 'what differs from the version before; empty for the oldest one that is kept'),
+  version: whole('the version number, which increases with each change'),
+  at: time('when this version was saved'),
+  by: orNull(text('who saved it, if known')),
+  current: yesNo('whether this is the current version'),
+  changes: listOf(CHANGE, 'differences from the previous version; empty for the oldest retained version'),
   deleted_at: optional(time('when the job was deleted, if this was its last version')),
   deleted_by: optional(orNull(text('who deleted it'))),
 };
@@ -47,7 +47,7 @@ export const VERSION = object(VERSION_FIELDS, 'Version');
 export type Version = ValueOf<typeof VERSION>;
 
 export const WHOLE_VERSION = extend(VERSION, {
-  compared_with: orNull(whole('the version that `changes` starts from; null: there is none')),
-  job: as(JOB_DOCUMENT, 'as it can be put again, without what is at its default'),
+  compared_with: orNull(whole('the version that `changes` is relative to, or null')),
+  job: as(JOB_DOCUMENT, 'the job document, without default values'),
 });
 export type WholeVersion = ValueOf<typeof WHOLE_VERSION>;

@@ -5,21 +5,21 @@ import { type OperationRow, param } from './row.ts';
 
 export const BACKUP_OPERATIONS = {
   backup: {
-    does: 'gives a copy of the whole cluster as a file, as of one moment',
+    does: 'downloads a point-in-time backup of the cluster',
     role: 'admin',
     http: ['GET /v1/backup'],
     nats: null,
     query: {
       jobs_only: param(
         yesOrNo,
-        '`true`: only what another cluster can take: jobs, calendars, settings, shared limits and pauses',
+        '`true`: only what another cluster can import: jobs, calendars, settings, shared limits and pauses',
       ),
       outputs: param(
         yesOrNo,
-        '`true`: with the whole outputs that servers keep, to be read from the file; a restore brings back the last 4 KiB of each alone',
+        '`true`: include the full stored outputs, for reading from the file; a restore recovers only the last 4 KiB of each',
       ),
     },
-    answer: text('lines of JSON in gzip'),
+    answer: text('gzipped JSON Lines'),
     file: 'application/gzip',
   },
 } as const satisfies Readonly<Record<string, OperationRow>>;

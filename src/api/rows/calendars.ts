@@ -6,11 +6,11 @@ import { type OperationRow, param } from './row.ts';
 
 export const CALENDAR = object(
   {
-    name: text('as jobs have it in `calendars`'),
+    name: text('the name that jobs use in `calendars`'),
     closed: listOf(text('such as `2026-12-25`, `12-25`, `sat` or `mon-fri 18:00-24:00`')),
-    created_at: time('when it was put first'),
-    modified_at: time('when it was put last'),
-    by: optional(text('who has put it last')),
+    created_at: time('creation time'),
+    modified_at: time('last update time'),
+    by: optional(text('who last updated it')),
   },
   'Calendar',
 );
@@ -27,7 +27,7 @@ export const CALENDAR_OPERATIONS = {
     isRead: true,
   },
   calendar: {
-    does: 'gives a calendar',
+    does: 'shows a calendar',
     role: 'viewer',
     http: ['GET /v1/calendars/:calendar'],
     nats: 'calendar.get',
@@ -36,14 +36,14 @@ export const CALENDAR_OPERATIONS = {
     isRead: true,
   },
   'calendar-put': {
-    does: 'makes a calendar, or replaces it; jobs that name it go by it within seconds',
+    does: 'creates or replaces a calendar; jobs that use it pick up the change within seconds',
     role: 'operator',
     http: ['PUT /v1/calendars/:calendar'],
     nats: 'calendar.put',
     fields: {
       closed: param(
         { ...plain, schema: { type: 'array', items: { type: 'string' } } },
-        'its closed days and hours, a list: such as `["sat-sun", "12-25", "2026-12-24 14:00-24:00"]`',
+        'a list of closed days and hours, such as `["sat-sun", "12-25", "2026-12-24 14:00-24:00"]`',
       ),
     },
     answer: CALENDAR,
@@ -51,7 +51,7 @@ export const CALENDAR_OPERATIONS = {
     level: 9,
   },
   'calendar-delete': {
-    does: 'deletes a calendar that no job names',
+    does: 'deletes a calendar that no job uses',
     role: 'operator',
     http: ['DELETE /v1/calendars/:calendar'],
     nats: 'calendar.delete',

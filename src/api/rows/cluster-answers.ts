@@ -23,36 +23,36 @@ const MEMBER_FIELDS = {
   Status: whole('1 alive, 3 left, 4 failed'),
   ...{ ProtocolMin: whole(), ProtocolMax: whole(), ProtocolCur: whole() },
   ...{ DelegateMin: whole(), DelegateMax: whole(), DelegateCur: whole() },
-  node: text('its id'),
-  boot: whole('how often it has started'),
+  node: text('the node ID'),
+  boot: whole('how many times it has started'),
   is_server: yesNo('whether it is a server'),
-  is_leader: yesNo('whether it leads'),
-  is_alive: yesNo('whether the leader hears it'),
-  is_drained: yesNo('whether somebody keeps new work from it'),
-  session: whole('its session'),
+  is_leader: yesNo('whether it is the leader'),
+  is_alive: yesNo('whether the leader can reach it'),
+  is_drained: yesNo('whether it is drained and receives no new work'),
+  session: whole('its session number'),
   slots: whole('how many attempts it can run at once'),
-  slots_used: whole('how many run now'),
+  slots_used: whole('how many attempts are running'),
   version: text('the version of its build'),
   address: text('where it can be reached'),
-  executors: listOf(text(), 'how it can do the work of jobs: it gets only jobs of these executors'),
-  drained_by: optional(text('who drained it, as far as the server knows')),
+  executors: listOf(text(), 'the executors that it supports; it receives only jobs that use one of them'),
+  drained_by: optional(text('who drained it, if known')),
 };
 /** Compatible with Dkron's `/v1/leader`. */
 export const LEADER = object(MEMBER_FIELDS, 'Leader');
-const LISTED_MEMBER = { ...MEMBER_FIELDS, id: text('its id'), statusText: word(['alive', 'left', 'failed']) };
+const LISTED_MEMBER = { ...MEMBER_FIELDS, id: text('the node ID'), statusText: word(['alive', 'left', 'failed']) };
 export const MEMBER = object(LISTED_MEMBER, 'Member');
 export type Member = ValueOf<typeof MEMBER>;
 export const DRAINED_MEMBER = object({
   ...LISTED_MEMBER,
-  running: listOf(EXECUTION, 'the attempts that still run there'),
+  running: listOf(EXECUTION, 'the attempts still running on the node'),
 });
 
 export const LIMIT = object(
   {
-    name: text('the shared limit'),
-    units: whole('how much there is'),
-    used: whole('how much is taken'),
-    rate: optional(text('how much attempts may take anew in a time, such as `100/minute`')),
+    name: text('the name of the shared limit'),
+    units: whole('capacity in units'),
+    used: whole('units in use'),
+    rate: optional(text('the rate limit in units per period, such as `100/minute`')),
   },
   'Limit',
 );
@@ -61,23 +61,23 @@ export type Limit = ValueOf<typeof LIMIT>;
 export const RESTORE_STEP = object({
   backup: text('the checksum of the file, the same in all steps'),
   step: word(['begin', 'rows', 'end']),
-  level: optional(whole('of `begin`: the feature level of the backup')),
-  version: optional(text('of `begin`: the build that wrote the backup')),
-  rows: optional(listOf(anything(), 'of `rows`: key and row of each, in the order of the keys')),
+  level: optional(whole('for `begin`: the feature level of the backup')),
+  version: optional(text('for `begin`: the build that wrote the backup')),
+  rows: optional(listOf(anything(), 'for `rows`: key and row pairs, in key order')),
 });
 export const RESTORE_PROGRESS = object({
-  after: text('the key of the last row that the cluster has: the next step begins behind it'),
-  rows: whole('how many rows have come'),
-  done: yesNo('whether the cluster is restored, and runs its jobs'),
+  after: text('the key of the last restored row; the next step continues after it'),
+  rows: whole('the number of rows received'),
+  done: yesNo('whether the restore is complete and jobs are being scheduled'),
 });
 
 export const SETTINGS = object(
   {
     cluster: text('the name of the cluster'),
-    keep_fires: text('how long the outcomes of nominal times are kept'),
-    keep_audit: text('how long it is kept who did what'),
-    default_zone: text('the time zone of jobs that name none'),
-    default_targets: oneOf(word(['all']), whole('on how many nodes jobs run that do not say')),
+    keep_fires: text('retention period for schedule outcomes'),
+    keep_audit: text('retention period for the audit log'),
+    default_zone: text('the default time zone of jobs'),
+    default_targets: oneOf(word(['all']), whole('the default number of nodes that a job runs on')),
   },
   'Settings',
 );
@@ -85,16 +85,16 @@ export const SETTINGS = object(
 export const HEALTH = object(
   {
     status: word(['healthy', 'unhealthy']),
-    issues: optional(listOf(text(), 'what is wrong')),
+    issues: optional(listOf(text(), 'the failed health checks')),
     warnings: optional(
-      listOf(text(), 'what needs a look although the server can work, such as another one that is not heard'),
+      listOf(text(), 'problems that do not stop this server from working, such as another server being unreachable'),
     ),
-    zone_data: text('the version of the time zone data that this server works with'),
-    leader: yesNo('whether this server leads'),
-    leader_name: orNull(text('who leads')),
+    zone_data: text('the version of the time zone database on this server'),
+    leader: yesNo('whether this server is the leader'),
+    leader_name: orNull(text('the name of the leader')),
     term: whole('the Raft term'),
-    applied_index: whole('how far this server has applied the log'),
-    commit_index: whole('how far it knows the log to be committed'),
+    applied_index: whole('the last log index that this server has applied'),
+    commit_index: whole('the last log index that it knows to be committed'),
   },
   'Health',
 );
@@ -102,31 +102,33 @@ export type Health = ValueOf<typeof HEALTH>;
 
 export const CLUSTER = object(
   {
-    leader: orNull(text('who leads')),
+    leader: orNull(text('the name of the leader')),
     term: whole('the Raft term'),
-    commit_index: whole('how far the log is committed'),
-    last_index: whole('the last entry of the log'),
-    first_index: whole('the first entry that is kept'),
-    feature_level: whole('what all servers can do'),
-    settled: yesNo('whether no change of the servers is under way'),
+    commit_index: whole('the last committed log index'),
+    last_index: whole('the last log index'),
+    first_index: whole('the first retained log index'),
+    feature_level: whole('the feature level, which all servers support'),
+    settled: yesNo('whether no membership change is in progress'),
     servers: listOf(
       object(
         {
           name: text('the name of the server'),
-          node: text('its id'),
-          role: word(['voter', 'joining', 'leaving', 'learner'], 'what it is in the cluster'),
-          replaces: orNull(text('the server whose place it takes')),
-          is_leader: yesNo('whether it leads'),
-          alive: orNull(yesNo('whether the leader hears it; null: this server cannot know')),
-          match_index: whole('how much of the log it has'),
-          replication: text('how the leader sends the log to it'),
-          wounded: yesNo('whether it has lost a part of its log or its state, and does not count for now'),
+          node: text('the node ID'),
+          role: word(['voter', 'joining', 'leaving', 'learner'], 'its Raft membership role'),
+          replaces: orNull(text('the server that it is replacing')),
+          is_leader: yesNo('whether it is the leader'),
+          alive: orNull(yesNo('whether the leader can reach it; null if this server is not the leader')),
+          match_index: whole('the last log index replicated to it'),
+          replication: text('its replication state'),
+          wounded: yesNo(
+            'whether it lost part of its log or state, and does not count towards quorum until it recovers',
+          ),
         },
         'Server',
       ),
     ),
-    waiting: listOf(object({ name: text(), node: text() }), 'servers that wait to be added'),
-    issues: optional(listOf(text(), 'why nobody leads')),
+    waiting: listOf(object({ name: text(), node: text() }), 'servers waiting to be added'),
+    issues: optional(listOf(text(), 'why there is no leader')),
   },
   'Cluster',
 );
@@ -136,7 +138,7 @@ export const CHANGE_EVENT = object(
   {
     type: word(['change']),
     jobs: oneOf(listOf(text()), word(['all'])),
-    nodes: yesNo('whether nodes came, went or were drained'),
+    nodes: yesNo('whether nodes joined, left or were drained'),
     cluster: yesNo('whether limits, pauses, settings, the leader or the servers changed'),
   },
   'ChangeEvent',

@@ -5,33 +5,33 @@ import { JOB, JOB_DOCUMENT, PUT_OUTCOME } from './job-answers.ts';
 import { type OperationRow, param } from './row.ts';
 
 const EARLIER = object({
-  name: text('of a job that is stored'),
+  name: text('the name of an existing job'),
   success_count: optional(whole('successful runs')),
   error_count: optional(whole('failed runs')),
   last_success: optional(orNull(time('the end of the last successful run'))),
   last_error: optional(orNull(time('the end of the last failed run'))),
-  status: optional(word(['', 'success', 'failed', 'partially_failed'], 'of the last run')),
+  status: optional(word(['', 'success', 'failed', 'partially_failed'], 'the result of the last run')),
 });
 
 const DAYS = object({
   date: text('the day in UTC, such as `2026-12-24`'),
   success_count: whole('runs that succeeded'),
-  failed_count: whole('runs that failed, also if only on some of their nodes'),
+  failed_count: whole('runs that failed on at least one node'),
 });
 
 export const DKRON_OPERATIONS = {
   'restore-jobs': {
-    does: 'stores the jobs of a file, with their counters and last results: a list of jobs, as it is or in the field `file` of a form',
+    does: 'imports jobs with their counters and last results, from a JSON list in the body or in the form field `file`',
     role: 'admin',
     http: ['POST /v1/restore'],
     nats: null,
     body: listOf(JOB_DOCUMENT),
-    answer: text('a list as JSON, with `success create <job>` or `fail create <job>: <reason>` for each job'),
+    answer: text('a JSON-encoded list with `success create <job>` or `fail create <job>: <reason>` for each job'),
     changes: 'jobs',
     level: 8,
   },
   'note-results': {
-    does: 'gives jobs the counters and last results that they had elsewhere; greater counts and later times stay',
+    does: 'imports job counters and last results from another scheduler; higher counts and later times are kept',
     role: 'admin',
     http: ['POST /v1/results'],
     nats: 'job.results',
@@ -41,7 +41,7 @@ export const DKRON_OPERATIONS = {
     level: 8,
   },
   'delete-executions': {
-    does: 'deletes the ended runs of a job, whose counters begin at 0; outcomes of nominal times stay',
+    does: 'deletes the finished runs of a job and resets its counters; schedule outcomes are kept',
     role: 'operator',
     http: ['DELETE /v1/jobs/:job/executions'],
     nats: 'job.delete-executions',
@@ -50,16 +50,16 @@ export const DKRON_OPERATIONS = {
     level: 8,
   },
   stats: {
-    does: 'counts the runs that have ended on each day, of those that are kept',
+    does: 'counts the retained finished runs per day',
     role: 'viewer',
     http: ['GET /v1/stats'],
     nats: 'run.stats',
-    query: { days: param(numberUpTo(365), 'how many days, at most 365; default: 30') },
+    query: { days: param(numberUpTo(365), 'number of days, at most 365; default: 30') },
     answer: object({ stats: listOf(DAYS, 'the oldest day first') }),
     isRead: true,
   },
   leave: {
-    does: 'stops the server that answers, as SIGTERM does',
+    does: 'shuts down the responding server gracefully, like SIGTERM',
     role: 'admin',
     http: ['POST /v1/leave'],
     nats: null,

@@ -23,43 +23,46 @@ import { ARRIVAL, RUN, RUN_STATES, STARTED_RUN } from './run-answers.ts';
 
 const MISS = object(
   {
-    first: time('the first nominal time of the stretch'),
-    last: time('the last one'),
-    count: whole('how many there are'),
+    first: time('the first scheduled time in the range'),
+    last: time('the last scheduled time in the range'),
+    count: whole('the number of scheduled times'),
     reason: text('why they did not run'),
   },
   'Miss',
 );
 
 const OWN_FIELDS = {
-  id: text('the name'),
+  id: text('the job name'),
   success_count: whole('attempts that succeeded'),
   error_count: whole('attempts that failed'),
-  last_success: orNull(time('the end of the newest attempt that succeeded')),
-  last_error: orNull(time('the end of the newest attempt that failed')),
+  last_success: orNull(time('when the last successful attempt finished')),
+  last_error: orNull(time('when the last failed attempt finished')),
   dependent_jobs: orNull(listOf(text(), 'the jobs that have this one as their parent')),
-  status: word(['', 'success', 'failed', 'partially_failed'], 'how the newest run that counts ended; empty: none did'),
-  next: time('the next nominal time; `0001-01-01T00:00:00Z`: there is none'),
-  uid: text('never used again, even by a job of the same name'),
-  zone: text('the time zone in which the schedule is read'),
-  created_at: time('when the job was put first'),
-  modified_index: whole('the log index of the last change; `If-Match` takes it'),
-  missed: orNull(as(MISS, 'the newest nominal times with an outcome, if they were missed')),
-  paused: orNull(as(PAUSE, 'the pause that holds the job back')),
+  status: word(
+    ['', 'success', 'failed', 'partially_failed'],
+    'the result of the latest run that affects the status; empty if there is none',
+  ),
+  next: time('the next scheduled time; `0001-01-01T00:00:00Z` if there is none'),
+  uid: text('a unique ID that is never reused, even for a job of the same name'),
+  zone: text('the time zone of the schedule'),
+  created_at: time('creation time'),
+  modified_index: whole('the log index of the last change, for use in `If-Match`'),
+  missed: orNull(as(MISS, 'the latest scheduled times with an outcome, if they were missed')),
+  paused: orNull(as(PAUSE, 'the pause in effect for the job')),
   parent_status: orNull(
     text(
-      'of a job that one other starts: `disabled` or `missing`, or how that ended, if only its success starts the job',
+      'for a job with one parent: `disabled`, `missing`, or the status of the parent if only its success triggers the job',
     ),
   ),
   arrived: optional(
-    listOf(ARRIVAL, 'of a job that waits for several others (`after`): the ends that its next run has already'),
+    listOf(ARRIVAL, 'for a job with several parents (`after`): the parent runs already completed for its next run'),
   ),
-  by: optional(text('who changed the job last, as far as the server knows')),
-  taken: optional(as(TAKEN, 'who mends what is wrong with the job; missing: nobody')),
+  by: optional(text('who last changed the job, if known')),
+  taken: optional(as(TAKEN, 'who has acknowledged the failure and is working on it, if anyone')),
   quarantine: optional(as(QUARANTINE, 'present while the job is quarantined after an internal error')),
-  webhook: optional(text('the path of its webhook; its URL is this behind the address of any server')),
+  webhook: optional(text('the path of its webhook on any server')),
   waiting_since: optional(
-    orNull(time('since when its oldest open run waits for a place; missing in the answer to a change')),
+    orNull(time('when its oldest active run started waiting for a slot; absent in responses to writes')),
   ),
 };
 
@@ -93,17 +96,17 @@ export type Job = ValueOf<typeof JOB>;
 
 /** One scheduled time with its run, or a range of times with the same outcome. */
 const FIRE_FIELDS = {
-  outcome: word(['open', 'ran', 'skipped', 'missed'], 'what became of the nominal time'),
+  outcome: word(['open', 'ran', 'skipped', 'missed'], 'the outcome of the scheduled time'),
   reason: text('why it did not run; may be empty'),
   index: whole('the log index of the outcome'),
-  scheduled_at: optional(time('the nominal time')),
+  scheduled_at: optional(time('the scheduled time')),
   run: optional(text('its run')),
-  lateness_ms: optional(orNull(whole('how late the run began'))),
-  merged: optional(whole('how many nominal times this one stands for')),
-  first: optional(time('the first nominal time of a stretch')),
-  last: optional(time('the last one')),
-  count: optional(whole('how many there are in it')),
-  made_up: optional(yesNo('a backfill has made up for it')),
+  lateness_ms: optional(orNull(whole('the start delay in milliseconds'))),
+  merged: optional(whole('the number of scheduled times that this entry represents')),
+  first: optional(time('the first scheduled time of a range')),
+  last: optional(time('the last scheduled time in the range')),
+  count: optional(whole('the number of scheduled times in the range')),
+  made_up: optional(yesNo('the time has been backfilled')),
 };
 export const FIRE = object(FIRE_FIELDS, 'Fire');
 export type Fire = ValueOf<typeof FIRE>;
@@ -112,9 +115,9 @@ export type Fire = ValueOf<typeof FIRE>;
 export const PAST_FIRE = object(
   {
     ...FIRE_FIELDS,
-    state: optional(orNull(word(RUN_STATES, 'how far its run is; null: it is no longer kept'))),
-    finished_at: optional(orNull(time('when its run ended'))),
-    why: optional(text('the reason in words')),
+    state: optional(orNull(word(RUN_STATES, 'the state of its run; null if the run is no longer retained'))),
+    finished_at: optional(orNull(time('when its run finished'))),
+    why: optional(text('a human-readable reason')),
   },
   'PastFire',
 );
@@ -122,9 +125,9 @@ export const PAST_FIRE = object(
 export const SCORE_LINE = object(
   {
     job: text('the name of the job'),
-    past: listOf(PAST_FIRE, 'what became of its nominal times, the newest first'),
-    unplanned: listOf(RUN, 'runs by hand, after a parent, or for a past time, the newest first'),
-    next: listOf(time(), 'the next ones'),
+    past: listOf(PAST_FIRE, 'the outcomes of its scheduled times, newest first'),
+    unplanned: listOf(RUN, 'manual, dependent and backfill runs, newest first'),
+    next: listOf(time(), 'its upcoming scheduled times'),
   },
   'ScoreLine',
 );
@@ -134,31 +137,31 @@ export const MISSED_LINE = object(
   {
     job: text('the name of the job'),
     zone: text('the time zone of its schedule'),
-    parent_job: text('the job whose successes start this one; may be empty'),
-    parents: listOf(text(), 'the jobs that `parent_job` or `after` names'),
+    parent_job: text('the job whose success triggers this one; may be empty'),
+    parents: listOf(text(), 'the jobs in `parent_job` or `after`'),
     lacking_parents: listOf(
       text(),
-      'jobs in `after` whose end is missing since the day of the newest missed or skipped time',
+      'jobs in `after` that have not completed as required since the day of the latest missed or skipped time',
     ),
-    paused: orNull(as(PAUSE, 'the pause that holds the job back now')),
-    count: whole('how many times there are'),
-    first: orNull(time('the oldest of them')),
-    last: orNull(time('the newest of them')),
+    paused: orNull(as(PAUSE, 'the pause currently in effect for the job')),
+    count: whole('the number of times that did not run'),
+    first: orNull(time('the earliest of these times')),
+    last: orNull(time('the latest of these times')),
     stretches: listOf(
       object({
-        first: time('the first nominal time of the stretch'),
-        last: time('the last one'),
-        count: whole('how many there are in it'),
+        first: time('the first scheduled time in the range'),
+        last: time('the last scheduled time in the range'),
+        count: whole('the number of scheduled times in the range'),
         outcome: word(['missed', 'skipped', 'lost'], '`lost`: its run was lost with its node'),
-        reason: text('why; may be empty'),
+        reason: text('the reason; may be empty'),
         index: orNull(whole('the log index of the outcome')),
       }),
-      'the newest first',
+      'ranges of times that did not run, newest first',
     ),
-    times: listOf(time(), 'the newest times, one by one'),
+    times: listOf(time(), 'the latest of these times, listed individually'),
     others: as(
       object({ paused: whole(), restored: whole(), skipped: whole() }),
-      'how many more there are of each kind that `also` did not ask for',
+      'the number of further times of each kind that `also` did not select',
     ),
   },
   'MissedLine',
@@ -166,49 +169,49 @@ export const MISSED_LINE = object(
 export type MissedLine = ValueOf<typeof MISSED_LINE>;
 export const MISSED = listOf(MISSED_LINE);
 
-export const PAUSES = listOf(PAUSE, 'the pauses of several jobs that hold now');
+export const PAUSES = listOf(PAUSE, 'the active pauses that cover several jobs');
 
 export const PUT_OUTCOME = object(
   {
-    name: orNull(text('as the document has it')),
-    outcome: word(['created', 'changed', 'unchanged', 'refused'], 'what became of the job'),
-    job: optional(as(JOB, 'as it is stored now')),
-    warnings: optional(listOf(text(), 'what should not be overlooked')),
-    problem: optional(as(PROBLEM, 'why the job was refused')),
+    name: orNull(text('the name in the submitted document')),
+    outcome: word(['created', 'changed', 'unchanged', 'refused'], 'the outcome for this job'),
+    job: optional(as(JOB, 'the stored job')),
+    warnings: optional(listOf(text(), 'warnings about the job')),
+    problem: optional(as(PROBLEM, 'why the job was rejected')),
   },
   'PutOutcome',
 );
 export type PutOutcome = ValueOf<typeof PUT_OUTCOME>;
 
 const PREVIEWED = {
-  local: text('on the clock of the zone'),
+  local: text('the local time'),
   utc: time('in UTC'),
-  clock_change: orNull(text('how the clock changes on that day, such as `from 02:00 to 03:00`')),
+  clock_change: orNull(text('the daylight saving time (DST) change on that day, such as `from 02:00 to 03:00`')),
 };
 const PREVIEW_FIELDS = {
-  schedule: text('the text'),
+  schedule: text('the schedule expression'),
   meaning: text('the schedule in words'),
-  zone: text('the time zone in which it is read'),
+  zone: text('the time zone of the schedule'),
   times: listOf(
     object({
       ...PREVIEWED,
-      skipped: optional(text('`paused`: the job is paused until later')),
-      moved_by: optional(text('calendars of the job, if the time comes from a day that they close')),
+      skipped: optional(text('`paused` if the job is paused at that time')),
+      moved_by: optional(text('the calendars of the job, if they moved the time from a closed day')),
     }),
     'the next times',
   ),
   left_out: listOf(
-    object({ ...PREVIEWED, count: whole('how many there would have been') }),
-    'times that do not exist, since the clock is set forward',
+    object({ ...PREVIEWED, count: whole('the number of skipped times') }),
+    'times skipped because daylight saving time (DST) starts',
   ),
 };
 export const PREVIEW = object(PREVIEW_FIELDS, 'Preview');
 export type Preview = ValueOf<typeof PREVIEW>;
 export const CHECK = object(
   {
-    name: text('of the job'),
-    exists: yesNo('whether there is a job of this name'),
-    warnings: listOf(text(), 'what a put would warn of'),
+    name: text('the job name'),
+    exists: yesNo('whether a job with this name exists'),
+    warnings: listOf(text(), 'the warnings that saving the job would return'),
     ...PREVIEW_FIELDS,
   },
   'Check',
@@ -218,16 +221,19 @@ export type Check = ValueOf<typeof CHECK>;
 export const WHY = object(
   {
     job: text('the name of the job'),
-    time: orNull(time('the nominal time that is explained')),
+    time: orNull(time('the scheduled time being explained')),
     zone: text('the time zone of the job'),
-    outcome: text('what became of it'),
-    reason: text('why; may be empty'),
-    made_up: optional(yesNo('a backfill has made up for it')),
-    answer: text('the same as a sentence'),
-    steps: listOf(object({ at: time('when'), text: text('what happened') }), 'from due to done'),
+    outcome: text('its outcome'),
+    reason: text('the reason; may be empty'),
+    made_up: optional(yesNo('the time has been backfilled')),
+    answer: text('a human-readable explanation'),
+    steps: listOf(
+      object({ at: time('when'), text: text('what happened') }),
+      'the steps of the run, in chronological order',
+    ),
     run: orNull(text('its run')),
-    previous: orNull(time('the nominal time before')),
-    next: orNull(time('the one after')),
+    previous: orNull(time('the previous scheduled time')),
+    next: orNull(time('the next scheduled time')),
   },
   'Why',
 );
@@ -235,7 +241,7 @@ export type Why = ValueOf<typeof WHY>;
 
 export const STARTS = object(
   {
-    from: time('the beginning of the first step'),
+    from: time('the start of the first step'),
     step_ms: whole('the length of each step'),
     counts: listOf(whole(), 'how many runs start in each step'),
   },
@@ -244,10 +250,10 @@ export const STARTS = object(
 export type Starts = ValueOf<typeof STARTS>;
 
 /** The stored job, with any warnings. */
-export const PUT_JOB = extend(JOB, { warnings: optional(listOf(text(), 'what should not be overlooked')) });
+export const PUT_JOB = extend(JOB, { warnings: optional(listOf(text(), 'warnings about the job')) });
 /** The job after the run, together with the run. */
 export const RUN_OF_JOB = extend(JOB, {
-  repeated: optional(yesNo('`true`: an earlier call with the same request id has begun the run')),
+  repeated: optional(yesNo('`true`: an earlier request with the same request ID started the run')),
   run: STARTED_RUN,
 });
 
@@ -258,17 +264,17 @@ export const SCORE = oneOf(SCORE_LINE, listOf(SCORE_LINE));
 
 export const PLANNED = object(
   {
-    name: orNull(text('as the document has it')),
-    outcome: word(['created', 'changed', 'unchanged', 'refused'], 'what would become of the job'),
-    modified_index: optional(orNull(whole('the version of the job, for `apply`; null: no job has the name'))),
-    disabled: optional(yesNo('`true`: the job is disabled and stays so, since the document says nothing of it')),
-    parents: optional(listOf(text(), 'the parent, its parent and so on, as far as they are stored')),
+    name: orNull(text('the name in the submitted document')),
+    outcome: word(['created', 'changed', 'unchanged', 'refused'], 'what would happen to the job'),
+    modified_index: optional(orNull(whole('the version of the job, for `apply`; null if the job does not exist'))),
+    disabled: optional(yesNo('`true`: the job stays disabled because the document does not set `disabled`')),
+    parents: optional(listOf(text(), 'the stored ancestors of the job')),
     changes: optional(listOf(CHANGE, 'each field that would change')),
-    next_before: optional(listOf(time(), 'the next nominal times as the job is now')),
-    next_after: optional(listOf(time(), 'the next ones with the change')),
-    zone: optional(text('the time zone in which the schedule would be read')),
-    warnings: optional(listOf(text(), 'what a put would warn of')),
-    problem: optional(as(PROBLEM, 'why the job would be refused')),
+    next_before: optional(listOf(time(), 'the next scheduled times before the change')),
+    next_after: optional(listOf(time(), 'the next scheduled times after the change')),
+    zone: optional(text('the time zone of the schedule after the change')),
+    warnings: optional(listOf(text(), 'the warnings that saving the job would return')),
+    problem: optional(as(PROBLEM, 'why the job would be rejected')),
   },
   'PlannedJob',
 );

@@ -73,71 +73,74 @@ export function param<Value>(kind: QueryKind<Value>, meaning: string): Param<Val
   return { ...kind, meaning };
 }
 
-export const LABELS: MapParam = { isMap: true, meaning: 'labels that the job has' };
+export const LABELS: MapParam = { isMap: true, meaning: 'job labels to match' };
 
 export const PAGE = {
   _order: param(plain, '`ASC` or `DESC`'),
-  _start: param(wholeNumber, 'the first item of the page, from 0'),
-  _end: param(wholeNumber, 'the first item after the page'),
+  _start: param(wholeNumber, 'index of the first item, from 0'),
+  _end: param(wholeNumber, 'index after the last item'),
 };
 
 /** Filters and ordering for job lists. */
 export const WHICH_JOBS = {
   metadata: LABELS,
-  q: param(plain, 'a part of the name or display name, in any case'),
-  status: param(anyWord, '`success`, `failed`, `partially_failed`, `untriggered`, `missed`, or several with commas'),
+  q: param(plain, 'a case-insensitive substring of the name or display name'),
+  status: param(
+    anyWord,
+    'one or more of `success`, `failed`, `partially_failed`, `untriggered` and `missed`, comma-separated',
+  ),
   disabled: param(anyWord, '`true` or `false`'),
   paused: param(yesOrNo, '`true` or `false`'),
-  find: param(plain, 'words that stand in its names, its labels or its owner, in any case; the best hits come first'),
+  find: param(plain, 'case-insensitive search words for names, labels and owner; the best matches come first'),
   _sort: param(
     oneOf(
       ...(['id', 'name', 'displayname', 'schedule', 'success_count', 'error_count'] as const),
       ...(['last_success', 'last_error', 'next'] as const),
     ),
-    'the field that gives the order; default: the name',
+    'the sort field; default: the name',
   ),
   ...PAGE,
 };
 
 export const WAITING = {
-  wait: param(yesOrNo, '`false`: answer at once with 202, as for a run that begins later'),
-  timeout: param(durationUpToDay, 'how long to wait for the end, at most and by default `60m`; then 202'),
+  wait: param(yesOrNo, '`false`: respond immediately with 202, as for a delayed run'),
+  timeout: param(durationUpToDay, 'how long to wait for the run before responding with 202; default: `60m`'),
 };
 
 /** Query fields of operations that start a run. */
 export const BEGINNING = {
   ...WAITING,
-  again: param(runId, 'the run that this request id began: if it has failed or was stopped, the job runs once more'),
+  again: param(runId, 'the run that this request ID started; if it failed or was cancelled, the job runs again'),
 };
 
 /** Enqueue options: start time, deduplication, ordering and priority. */
 export const TERMS = {
-  at: param(plain, 'when the run begins: a time to come, such as `2027-01-31T09:30:00Z`, `18:00` or `Monday 06:00`'),
-  delay: param(upToYears, 'how much later the run begins, such as `10m`. Default: as the job says, else at once'),
-  key: param(runKey, 'of the runs of the job with the same key one is open at a time. Default: that of the job'),
+  at: param(plain, 'a future start time, such as `2027-01-31T09:30:00Z`, `18:00` or `Monday 06:00`'),
+  delay: param(upToYears, 'how long to delay the run, such as `10m`. Default: the `delay` of the job, or none'),
+  key: param(runKey, 'deduplication key: a job has at most one active run per key. Default: the `key` of the job'),
   concurrency_key: param(
     runKey,
-    'the runs of the job with the same one go one after another, in the order in which they came',
+    'runs of the job with the same concurrency key execute one at a time, in order (FIFO)',
   ),
   priority: param(
     numberUpTo(PRIORITY_MAX, 0),
-    'among the waiting runs of the job: each step counts as much as a minute of waiting. Default: that of the job, `0`',
+    'priority among the waiting runs of the job; each level counts as one minute of waiting. Default: the `priority` of the job, or `0`',
   ),
   on_same_key: param(
     oneOf(...ON_SAME_KEY),
-    'if an open run has the key: `keep` that one; `update` a delayed one with the payload, inputs and other overrides of this call, keeping the rest; `postpone` does so too, and moves it to the `at` or `delay` of this call; `replace` it by another one. Default: `keep`',
+    'what to do if an active run has the key: `keep` it; `update` a delayed run with the payload, inputs and other overrides of this request, keeping the rest; `postpone`, which updates it and moves it to the new `at` or `delay`; or `replace` it with a new run. Default: `keep`',
   ),
-  key_for: param(upToYears, 'how long the key stays taken at least, even if its run has ended'),
+  key_for: param(upToYears, 'the minimum time for which the key stays reserved, even after its run has finished'),
 } as const satisfies Params;
 
 /** Per-run overrides of a job. */
 export const ONE_RUN = {
-  command: { ...param(plain, 'the command, for a shell; for jobs of the `shell` executor'), role: 'operator' },
-  env: { isMap: true, role: 'operator', meaning: 'further variables of a `shell` job' },
-  payload: param(plain, 'standard input, the `input` of a function, or the body of a request: a text, or any JSON'),
+  command: { ...param(plain, 'overrides the command of a `shell` job; runs in a shell'), role: 'operator' },
+  env: { isMap: true, role: 'operator', meaning: 'additional environment variables for a `shell` job' },
+  payload: param(plain, 'standard input, the `input` of a function, or an HTTP request body: a string or any JSON'),
   inputs: { isMap: true, meaning: 'values for the `inputs` of the job, by name' },
-  tags: { isMap: true, role: 'operator', meaning: 'in place of all tags of the job' },
-  node: param(plain, 'the name of the node that runs it, one that has these tags'),
+  tags: { isMap: true, role: 'operator', meaning: 'replaces all tags of the job' },
+  node: param(plain, 'the name of the node to run on, which must match the tags'),
 } as const satisfies Params;
 
 /** Fields of each run in a batch. The runner role may set all of them. */

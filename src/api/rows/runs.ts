@@ -29,25 +29,27 @@ import {
   WHOLE_RUN,
 } from './run-answers.ts';
 
-const OUTPUT_SIZE = { output_size_limit: param(wholeNumber, 'the last so many bytes of each output') };
+const OUTPUT_SIZE = {
+  output_size_limit: param(wholeNumber, 'return only this many bytes from the end of each output'),
+};
 
 const WHICH_RUNS = {
-  state: param(runStates, 'how far they are, or how they ended; several with commas'),
-  since: param(past, 'open ones, and those that ended since then'),
-  until: param(past, 'those that ended by then'),
-  job: param(plain, 'the whole name of their job'),
-  q: param(plain, 'a part of its name or display name, in any case'),
-  group: param(oneOf('job'), '`job`: the newest run of each job alone'),
-  node: param(plain, 'the name of a node that they were given to'),
-  key: param(runKey, 'the whole key that their caller gave them; delayed ones are listed too'),
+  state: param(runStates, 'comma-separated run states'),
+  since: param(past, 'active runs, and runs that finished since this time'),
+  until: param(past, 'runs that finished by this time'),
+  job: param(plain, 'an exact job name'),
+  q: param(plain, 'a case-insensitive substring of the job name or display name'),
+  group: param(oneOf('job'), '`job`: only the newest run of each job'),
+  node: param(plain, 'the name of a node that the run was assigned to'),
+  key: param(runKey, 'an exact deduplication key; also lists delayed runs'),
   metadata: LABELS,
-  limit: param(numberUpTo(1_000), 'how many, at most 1000; default: 100'),
-  cursor: param(runCursor, 'the `next` of the page before'),
+  limit: param(numberUpTo(1_000), 'page size, at most 1000; default: 100'),
+  cursor: param(runCursor, 'the `next` of the previous page'),
 };
 
 export const RUN_OPERATIONS = {
   runs: {
-    does: 'lists the runs of a job: open ones, then ended ones, the newest first',
+    does: 'lists the runs of a job: active, then finished, newest first',
     role: 'viewer',
     http: ['GET /v1/jobs/:job/runs'],
     nats: 'job.runs',
@@ -56,7 +58,7 @@ export const RUN_OPERATIONS = {
     isRead: true,
   },
   'run-list': {
-    does: 'lists the runs of all jobs: open ones, then ended ones, the newest first; delayed ones if `state` names them, the next one first',
+    does: 'lists the runs of all jobs: active, then finished, newest first; delayed runs, soonest first, only if `state` selects them',
     role: 'viewer',
     http: ['GET /v1/runs'],
     nats: 'run.list',
@@ -66,7 +68,7 @@ export const RUN_OPERATIONS = {
     isRead: true,
   },
   'run-again': {
-    does: 'repeats runs that have ended, each once only, with what they were given; by default those that failed or were missed',
+    does: 'replays finished runs, each at most once, with their original overrides; by default failed and missed runs',
     role: 'operator',
     http: ['POST /v1/runs/again'],
     nats: 'run.again',
@@ -77,14 +79,14 @@ export const RUN_OPERATIONS = {
     level: 9,
   },
   failures: {
-    does: 'lists the jobs that failed or were missed, rare jobs first',
+    does: 'lists jobs with failed or missed runs, infrequent jobs first',
     role: 'viewer',
     http: ['GET /v1/failures'],
     nats: 'run.failures',
     query: {
-      since: param(past, 'from when on; default: a day ago'),
+      since: param(past, 'start time; default: 24 hours ago'),
       metadata: LABELS,
-      limit: param(numberUpTo(500), 'how many jobs, at most 500; default: 100'),
+      limit: param(numberUpTo(500), 'number of jobs, at most 500; default: 100'),
     },
     answer: FAILURES,
     isRead: true,
@@ -94,12 +96,12 @@ export const RUN_OPERATIONS = {
     role: 'viewer',
     http: ['GET /v1/jobs/:job/runs/:id', 'GET /v1/runs/:id'],
     nats: 'job.run-get',
-    query: { wait: param(shortWait, 'wait so long for the end first') },
+    query: { wait: param(shortWait, 'wait up to this long for the run to finish') },
     answer: WHOLE_RUN,
     isRead: true,
   },
   'run-stop': {
-    does: 'stops a run, and waits for the end',
+    does: 'cancels a run and waits for it to finish',
     role: 'runner',
     http: ['POST /v1/runs/:id/stop'],
     nats: 'run.stop',
@@ -114,16 +116,16 @@ export const RUN_OPERATIONS = {
     http: ['GET /v1/runs/:id/logs'],
     nats: 'run.logs',
     query: {
-      follow: param(yesOrNo, '`true`: events until the run has ended'),
-      from: param(logPlaces, 'the id of the last event that was read'),
-      node: param(plain, 'the output of this node alone'),
+      follow: param(yesOrNo, '`true`: stream events until the run finishes'),
+      from: param(logPlaces, 'resume after the event with this ID'),
+      node: param(plain, 'only the output from this node'),
     },
     answer: LOG_EVENT,
     isStream: true,
     isRead: true,
   },
   'run-many': {
-    does: 'begins many runs of a job, each with an outcome of its own, and does not wait for their ends',
+    does: 'enqueues a batch of runs of a job without waiting for them; each is accepted or rejected independently',
     role: 'runner',
     http: ['POST /v1/jobs/:job/runs'],
     nats: 'job.run-many',
@@ -139,17 +141,17 @@ export const RUN_OPERATIONS = {
     level: 9,
   },
   batch: {
-    does: 'says how many of the runs that one call has begun have ended, until a week after their end',
+    does: 'shows the progress of a batch, until a week after its last run finishes',
     role: 'viewer',
     http: ['GET /v1/batches/:id'],
     nats: 'job.batch',
-    query: { wait: param(shortWait, 'wait so long until all have ended first') },
+    query: { wait: param(shortWait, 'wait up to this long for all runs to finish') },
     answer: BATCH,
     isRead: true,
     level: 9,
   },
   exec: {
-    does: 'runs a command without a job, and waits for the end',
+    does: 'runs an ad hoc command and waits for the result',
     role: 'operator',
     http: ['POST /v1/exec'],
     nats: 'run.exec',
@@ -160,14 +162,14 @@ export const RUN_OPERATIONS = {
     level: 4,
   },
   hook: {
-    does: 'starts a job for a caller who knows its `webhook_secret`, and does not wait for the end',
+    does: 'triggers a job through its webhook, authenticated by `webhook_secret`, without waiting for the run',
     role: 'viewer',
     http: ['POST /v1/hooks/:job'],
     nats: null,
     query: {
       key: param(
         plain,
-        'the secret, unless a header has it or signs the body with it. Proxies may log it here. A delivery with the same `Idempotency-Key`, `X-GitHub-Delivery` or `webhook-id` starts no second run until ten minutes after the end of the first',
+        'the secret, unless it is sent in a header or used to sign the body. Proxies may log it here. Deliveries with the same `Idempotency-Key`, `X-GitHub-Delivery` or `webhook-id` are deduplicated until ten minutes after the first run finishes',
       ),
     },
     body: anything('the payload of the run: any text or JSON of at most 64 KiB, or nothing'),
@@ -178,12 +180,12 @@ export const RUN_OPERATIONS = {
     isOpen: true,
   },
   executions: {
-    does: 'lists the attempts of a job with the ends of their outputs',
+    does: 'lists the attempts of a job, with the tail of each output',
     role: 'viewer',
     http: ['GET /v1/jobs/:job/executions'],
     nats: 'job.executions',
     query: {
-      _sort: param(oneOf('id', 'started_at', 'finished_at', 'attempt'), 'the field that gives the order'),
+      _sort: param(oneOf('id', 'started_at', 'finished_at', 'attempt'), 'the sort field'),
       ...PAGE,
       ...OUTPUT_SIZE,
     },
@@ -200,7 +202,7 @@ export const RUN_OPERATIONS = {
     isRead: true,
   },
   busy: {
-    does: 'lists the attempts that run now, the oldest first',
+    does: 'lists the running attempts, oldest first',
     role: 'viewer',
     http: ['GET /v1/busy'],
     nats: 'job.busy',

@@ -5,17 +5,19 @@ import { type OperationRow, param } from './row.ts';
 
 export const SECRET = object(
   {
-    name: text('as options of jobs have it: `secret:NAME`'),
-    created_at: time('when it was set first'),
-    modified_at: time('when it was set last'),
-    by: optional(text('who has set it last')),
-    is_old_key: optional(yesNo('whether an earlier cluster key encrypts it: `carillon secret rekey` changes that')),
+    name: text('the name that job options use in `secret:NAME`'),
+    created_at: time('creation time'),
+    modified_at: time('last update time'),
+    by: optional(text('who last set it')),
+    is_old_key: optional(
+      yesNo('whether it is encrypted with an earlier cluster key; `carillon secret rekey` re-encrypts it'),
+    ),
   },
   'Secret',
 );
 export type Secret = ValueOf<typeof SECRET>;
 
-export const REKEYED = object({ rekeyed: whole('how many secrets had an earlier key') }, 'Rekeyed');
+export const REKEYED = object({ rekeyed: whole('the number of secrets re-encrypted') }, 'Rekeyed');
 
 export const SECRET_OPERATIONS = {
   secrets: {
@@ -28,7 +30,7 @@ export const SECRET_OPERATIONS = {
     isRead: true,
   },
   'secret-set': {
-    does: 'makes a secret, or changes its value',
+    does: 'creates or updates a secret',
     role: 'admin',
     http: ['PUT /v1/secrets/:secret'],
     nats: 'secret.set',
@@ -38,7 +40,7 @@ export const SECRET_OPERATIONS = {
     level: 8,
   },
   'secret-delete': {
-    does: 'deletes a secret; runs of jobs that name it fail from then on',
+    does: 'deletes a secret; later runs of jobs that use it fail',
     role: 'admin',
     http: ['DELETE /v1/secrets/:secret'],
     nats: 'secret.delete',
@@ -47,7 +49,7 @@ export const SECRET_OPERATIONS = {
     level: 8,
   },
   'secret-rekey': {
-    does: 'encrypts all secrets with the present cluster key',
+    does: 're-encrypts all secrets with the current cluster key',
     role: 'admin',
     http: ['POST /v1/secrets/rekey'],
     nats: 'secret.rekey',

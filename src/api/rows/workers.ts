@@ -18,28 +18,28 @@ import { PROGRESS } from './run-answers.ts';
 
 const RUN_OF_WORKER = object(
   {
-    execution: text('the attempt'),
-    output: optional(text('what it has printed since the last call')),
-    progress: optional(as(PROGRESS, 'how far it is')),
-    ended: optional(yesNo('`true`: it is over; it has succeeded unless there is an `error`')),
-    result: optional(anything('what it has come to')),
-    error: optional(text('why it has failed, in a few words')),
-    retry: optional(anything('`false`: no other attempt helps; `5m`: the next one begins so much later at least')),
+    execution: text('the execution ID of the attempt'),
+    output: optional(text('output since the last request')),
+    progress: optional(as(PROGRESS, 'its current status')),
+    ended: optional(yesNo('`true`: the attempt has finished, successfully unless `error` is set')),
+    result: optional(anything('its result')),
+    error: optional(text('a short failure reason')),
+    retry: optional(anything('`false`: do not retry; a duration such as `5m`: the minimum delay before the retry')),
   },
   'RunOfWorker',
 );
 
 export const WORKER_CALL = object(
   {
-    worker: text('32 random characters from 0 to 9 and a to f, new with each start of the program'),
-    jobs: listOf(text(), 'the names of the jobs whose work it does'),
-    name: optional(text('how people know it; default: `worker`')),
-    slots: optional(whole('how many attempts it has at a time; default: 1')),
-    tags: optional(mapOf(text(), 'by which jobs choose it, as they choose nodes; at most 100, with 8 KiB in all')),
-    place: optional(orNull(text('`place` of the last answer; a call with `runs` needs it'))),
-    runs: optional(listOf(RUN_OF_WORKER, 'all attempts that it has, and those whose end no answer has confirmed')),
-    wait: optional(text('how long the answer may take if there is nothing to do, at most and by default `10s`')),
-    leaving: optional(yesNo('`true`: it wants no more')),
+    worker: text('32 random lowercase hex digits, regenerated each time the worker starts'),
+    jobs: listOf(text(), 'the names of the jobs that it handles'),
+    name: optional(text('a display name; default: `worker`')),
+    slots: optional(whole('the maximum number of concurrent attempts; default: 1')),
+    tags: optional(mapOf(text(), 'tags that jobs match, as for nodes; at most 100, and 8 KiB in total')),
+    place: optional(orNull(text('the `place` from the last response; required with `runs`'))),
+    runs: optional(listOf(RUN_OF_WORKER, 'all running attempts, and finished ones that no response has acknowledged')),
+    wait: optional(text('the long-poll timeout; default and maximum: `10s`')),
+    leaving: optional(yesNo('`true`: the worker is shutting down and accepts no more work')),
   },
   'WorkerCall',
 );
@@ -47,31 +47,38 @@ export type WrittenWorkerCall = ValueOf<typeof WORKER_CALL>;
 
 const WORK = object(
   {
-    execution: text('the attempt'),
+    execution: text('the execution ID of the attempt'),
     run: text('its run'),
     job: text('the name of its job'),
-    attempt: whole('from 1 on each worker'),
-    fence: whole('grows with each attempt'),
-    scheduled_at: orNull(time('the nominal time of the run')),
-    input: anything('what the job, or the run, gives the program; null: nothing'),
+    attempt: whole('the attempt number, from 1 on each worker'),
+    fence: whole('a fencing token that increases with each attempt'),
+    scheduled_at: orNull(time('the scheduled time of the run')),
+    input: anything('the input from the job or the run, or null'),
     parents: listOf(
-      object({ job: text('the other job'), run: text('its run'), state: text('how that ended'), result: anything() }),
-      'the runs that it follows, with their results',
+      object({
+        job: text('the parent job'),
+        run: text('its run'),
+        state: text('the final state of that run'),
+        result: anything(),
+      }),
+      'the parent runs, with their results',
     ),
-    timeout_ms: orNull(whole('how long it may take')),
-    again: yesNo('`true`: it begins anew elsewhere if nothing is heard of the worker, and must end by then'),
+    timeout_ms: orNull(whole('the time limit of the attempt')),
+    again: yesNo(
+      '`true`: the attempt is retried elsewhere if the worker is lost, so it must stop when its lease expires',
+    ),
   },
   'Work',
 );
 
 export const WORKER_ANSWER = object(
   {
-    place: text('for the next call'),
-    start: listOf(WORK, 'attempts to begin, unless they have begun: an answer may come twice'),
-    stop: listOf(text(), 'attempts to end'),
-    done: listOf(text(), 'attempts whose end is known now, and need not be told again'),
+    place: text('send this with the next request'),
+    start: listOf(WORK, 'attempts to start, unless already started: a response may be repeated'),
+    stop: listOf(text(), 'attempts to cancel'),
+    done: listOf(text(), 'finished attempts that are acknowledged and need not be reported again'),
     valid_ms: whole(
-      'how long after the call was sent the answer holds: later begin nothing of it, and end attempts that are `again`',
+      'the lease, counted from when the request was sent; once it expires, start nothing from this response and stop attempts marked `again`',
     ),
   },
   'WorkerAnswer',
@@ -80,7 +87,7 @@ export type WrittenWorkerAnswer = ValueOf<typeof WORKER_ANSWER>;
 
 export const WORKER_OPERATIONS = {
   work: {
-    does: 'does the work of jobs with the executor `worker`: tells what was done, and takes what is to be done',
+    does: 'polls for work on jobs with the `worker` executor: reports results and receives new attempts',
     role: 'runner',
     http: ['POST /v1/work'],
     nats: 'job.work',
