@@ -61,7 +61,7 @@ function readStep(value: Json): RestoreStep {
   if (step === 'end') return { backup, step };
   if (step === 'rows') return { backup, step, rows: readRows(rows) };
   if (step !== 'begin') throw fault('step', step, 'begin, rows or end', 'is not a restore step');
-  if (typeof level !== 'number') throw fault('level', level, 'the feature level of the backup', 'is no number');
+  if (typeof level !== 'number') throw fault('level', level, 'the feature level of the backup', 'is not a number');
   return { backup, step, level, version: typeof version === 'string' ? version.slice(0, NAME_MAX) : '' };
 }
 
@@ -70,7 +70,7 @@ const NAME_MAX = 128;
 /** An unknown row would halt every server, so it must never reach the Raft log. */
 function readRows(rows: Json | undefined): readonly RestoredRow[] {
   const allowed = 'backup rows, in key order';
-  if (!Array.isArray(rows)) throw fault('rows', rows, allowed, 'is no list');
+  if (!Array.isArray(rows)) throw fault('rows', rows, allowed, 'is not a list');
   return rows.map((row, place) => {
     const [key, written] = Array.isArray(row) ? row : [];
     if (typeof key === 'string' && isRow(written)) return [key, written];

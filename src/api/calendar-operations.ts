@@ -65,7 +65,7 @@ function readClosed({ name, body }: Call): readonly string[] {
   const faults: Fault[] = [];
   const most = `a list of at most ${CLOSURES_MAX} strings, ${CALENDAR_BYTES_MAX} bytes in total, ${CLOSURE}`;
   if (!NAME.test(name))
-    faults.push({ field: 'name', value: shorten(name, 80), allowed: RECORD_NAME, message: 'is no name' });
+    faults.push({ field: 'name', value: shorten(name, 80), allowed: RECORD_NAME, message: 'is not a valid name' });
   if (!isList)
     faults.push({ field: 'closed', value: null, allowed: most, message: 'is missing or not a list of strings' });
   else if (closed.length > CLOSURES_MAX || Buffer.byteLength(closed.join()) > CALENDAR_BYTES_MAX)

@@ -66,7 +66,7 @@ function readDocuments(value: Json): readonly Document[] {
   return value.map((item, place) => {
     checkJson(item);
     if (item !== null && typeof item === 'object' && !Array.isArray(item)) return withFieldNames(item as Document);
-    throw new CodedError('invalid', `item ${place + 1} of the list is no job`);
+    throw new CodedError('invalid', `item ${place + 1} of the list is not a job`);
   });
 }
 

@@ -55,7 +55,7 @@ export function withTimesOfZone(
       continue;
     }
     if (atMs !== job[key])
-      warnings.push(`${json} ${shorten(text, 40)} is read on the clock of ${zone.zone}: ${writeInstant(atMs)}`);
+      warnings.push(`${json} ${shorten(text, 40)} is interpreted in time zone ${zone.zone}: ${writeInstant(atMs)}`);
     const odd = oddTimeWarning(text, zone);
     if (odd !== undefined) warnings.push(`${json}: ${odd}`);
     if (json === 'expires_at' && !text.includes(':'))

@@ -50,7 +50,7 @@ export async function explainTime(context: ApiContext, call: Call): Promise<Answ
       answerOf(asked, { ...time, run }, lacking),
       await nextTry(context, asked, run, words),
       inTheWay,
-      isMadeUp ? '; a backfill has made up for it since' : '',
+      isMadeUp ? '; it has since been backfilled' : '',
       askedMs === null ? stateNow(asked, time) : '',
       quarantineText(asked),
       await heldRun(context, call.name),
@@ -134,7 +134,7 @@ function answerOf(asked: Asked, time: NominalTime, lacking: Lacking): string {
   const { job, createdMs, paused } = asked.view;
   const { nowMs } = asked.clock;
   if (!startsBy(job).isScheduled) {
-    const rule = `it has no times of its own: it runs after ${parentWords(job)}`;
+    const rule = `it has no schedule of its own: it runs after ${parentWords(job)}`;
     return `${rule}${arrivedText(asked)}${whyNoChild(asked)}${triggersWithoutRun(asked)}${newestText(asked, run, lacking)}`;
   }
   if (TIMELESS.has(job.schedule))
@@ -170,7 +170,7 @@ function movedText({ calendars, onClosed }: Job): string {
 function runText(job: Job, found: FinishedRun, lacking: Lacking): string {
   const { run, executions } = found;
   if (run.state === 'missed') return `it did not run: ${missWords(run.reason, lacking)}`;
-  if (run.state === 'cancelled' && executions.length === 0) return 'it did not run: it was stopped before it began';
+  if (run.state === 'cancelled' && executions.length === 0) return 'it did not run: it was cancelled before it started';
   if (isFinished(run.state)) return `it ran: ${run.state}${blackoutText(found) || lostText(job, found)}`;
   if (run.state === 'running') return runningText(executions);
   if (run.state === 'delayed' && run.beginsMs !== undefined) return `it waits until ${writeInstant(run.beginsMs)}`;
@@ -179,7 +179,7 @@ function runText(job: Job, found: FinishedRun, lacking: Lacking): string {
 
 function newestText(asked: Asked, run: FinishedRun | null, lacking: Lacking): string {
   if (run === null) return '';
-  return `; the newest run is from ${onClock(asked, run.run.createdMs)}: ${runText(asked.view.job, run, lacking)}`;
+  return `; the latest run is from ${onClock(asked, run.run.createdMs)}: ${runText(asked.view.job, run, lacking)}`;
 }
 
 function blackoutText({ run, executions }: FinishedRun): string {
@@ -197,8 +197,8 @@ function lostText(job: Job, { run, executions }: FinishedRun): string {
 /** A run stays `running` between attempts, although nothing is executing. */
 function runningText(executions: readonly ExecutionView[]): string {
   const last = executions.toSorted((left, right) => left.assignedMs - right.assignedMs).at(-1);
-  if (last === undefined || executions.some(({ state }) => isOpen(state))) return 'it runs now';
-  return `attempt ${last.attempt} ended as ${last.state}, and another one follows`;
+  if (last === undefined || executions.some(({ state }) => isOpen(state))) return 'it is running now';
+  return `attempt ${last.attempt} ended as ${last.state}, and will be retried`;
 }
 
 /** Describes the pending retry: when it is due or, if it is overdue, what it is waiting for. */
@@ -266,7 +266,7 @@ function nearest(asked: Asked, { previousMs, nextMs }: NominalTime): string {
   const { paused } = asked.view;
   const isHeld = nextMs !== null && nextMs > asked.clock.nowMs && nextMs <= heldUntilMs(paused ? [paused] : []);
   const times = [
-    ...(previousMs === null ? [] : [`the last time before is ${onClock(asked, previousMs)}`]),
+    ...(previousMs === null ? [] : [`the previous time is ${onClock(asked, previousMs)}`]),
     ...(nextMs === null ? [] : [`the next one is ${onClock(asked, nextMs)}${isHeld ? ', which the pause skips' : ''}`]),
   ];
   return times.length === 0 ? '' : `; ${times.join(', ')}`;

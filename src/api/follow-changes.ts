@@ -17,7 +17,10 @@ export async function getEvents(context: ApiContext, call: Call): Promise<Answer
   const { job } = readEventsQuery(call.query);
   if (job !== null && (await backend.job(job)) === undefined) throw unknownJob(job);
   if (listening.count >= listening.countMax) {
-    return problem('overloaded', `${listening.countMax} clients follow the events of this server: ask another one`);
+    return problem(
+      'overloaded',
+      `${listening.countMax} clients are already streaming events from this server: ask another one`,
+    );
   }
   return { status: 200, headers: {}, body: null, events: followChanges(context, job), isEndless: true };
 }

@@ -42,7 +42,9 @@ function ofQuery({ query }: Pick<Call, 'query'>, known: readonly string[], field
   const others = names.filter((name) => !fields.includes(name));
   return [
     ...unknown('query fields', others, known),
-    ...(misplaced.length === 0 ? [] : [`ignored in the address, since it belongs in the body: ${listed(misplaced)}`]),
+    ...(misplaced.length === 0
+      ? []
+      : [`ignored in the query string, because it belongs in the body: ${listed(misplaced)}`]),
   ];
 }
 
@@ -73,7 +75,9 @@ function ofBody(call: Pick<Call, 'body' | 'name' | 'id'>, fields: readonly strin
   const others = names.filter((name) => !query.includes(name));
   return [
     ...unknown('fields', others, fields),
-    ...(misplaced.length === 0 ? [] : [`ignored in the body, since it belongs in the address: ${listed(misplaced)}`]),
+    ...(misplaced.length === 0
+      ? []
+      : [`ignored in the body, because it belongs in the query string: ${listed(misplaced)}`]),
   ];
 }
 

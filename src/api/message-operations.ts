@@ -44,8 +44,8 @@ export function receiverWarnings({ notify }: Job, { receivers, hasMail }: ApiCon
   const shown = unknown.slice(0, SHOWN_MAX).map((name) => withNearestName(shorten(name, 60), known));
   const isMailMissing = !hasMail() && names.some((name) => name === OWNER || name.includes('@'));
   return [
-    ...(shown.length > 0 ? [`notify names receivers that this server does not know: ${shown.join(', ')}`] : []),
-    ...(isMailMissing ? ['notify sends mails, and this server has no --mail-host'] : []),
+    ...(shown.length > 0 ? [`notify refers to channels that this server does not know: ${shown.join(', ')}`] : []),
+    ...(isMailMissing ? ['notify sends email, but this server has no --mail-host'] : []),
   ];
 }
 

@@ -47,7 +47,7 @@ export async function previewSchedule(context: ApiContext, call: Call): Promise<
   const source = backend.schedules.preview(job, origin, from({ nowMs, zone: timing.zone }));
   const left = runsLeft({ ...view, job });
   const body = writePreview(job, source, timingContext.defaultZone, Math.min(count, left), view?.paused);
-  const spent = left === 0 ? [`the schedule has ended with the last of its runs (max_runs: ${job.maxRuns})`] : [];
+  const spent = left === 0 ? [`the schedule has ended after its last run (max_runs: ${job.maxRuns})`] : [];
   const disabled = job.disabled ? ['the job is disabled: it does not run at these times until it is enabled'] : [];
   const example = job.name === '' && dependsOnName(job.schedule) ? [EXAMPLE] : [];
   const headers = warningHeader([...example, ...timingWarnings(job, timing, timingContext), ...spent, ...disabled]);

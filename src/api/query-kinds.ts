@@ -111,7 +111,7 @@ export const shortWait: QueryKind<number> = {
 export const presence: QueryKind<string> = plain;
 
 export const fireCursor: QueryKind<string> = {
-  allowed: 'the `next` of an earlier answer',
+  allowed: 'the `next` of an earlier response',
   read: (text) => (wholeNumber.read(text) === undefined ? undefined : text),
 };
 
@@ -137,7 +137,7 @@ export const runId: QueryKind<string> = {
 };
 
 export const runCursor: QueryKind<RunPlace> = {
-  allowed: 'the `next` of an earlier answer',
+  allowed: 'the `next` of an earlier response',
   read(text) {
     const [list, at = '', run = '', ...others] = text.split('.');
     const known = RUN_LISTS.find((name) => name === list);
@@ -149,7 +149,7 @@ export const runCursor: QueryKind<RunPlace> = {
 };
 
 export const auditCursor: QueryKind<AuditPlace> = {
-  allowed: 'the `next` of an earlier answer',
+  allowed: 'the `next` of an earlier response',
   read(text) {
     const [change, run, refusal, ...others] = text.split('.').map((number) => wholeNumber.read(number));
     if (change === undefined || run === undefined || refusal === undefined || others.length > 0) return undefined;

@@ -71,7 +71,7 @@ async function listAllRuns(context: ApiContext, call: Call): Promise<Answer> {
   const next = page.next === null ? null : writeRunPlace(page.next);
   const warnings =
     page.isCut === true
-      ? [`the list ends after ${counted(page.items.length, 'job')}: there may be more with such runs`]
+      ? [`the list ends after ${counted(page.items.length, 'job')}: more jobs may have matching runs`]
       : [];
   const headers = { ...indexHeader(page.index), ...warningHeader(warnings) };
   const words = new RunWords(context);

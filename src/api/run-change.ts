@@ -71,7 +71,7 @@ export function changeOf(job: Job, wanted: Wanted, written = JSON.stringify(want
   let config: ExecutorConfig = {};
   if (command !== undefined) {
     if (executor !== 'shell') fail('command', command, 'none', `is for shell jobs; this one is a ${executor} job`);
-    else if (typeof command !== 'string') fail('command', command, 'a text', 'is no text');
+    else if (typeof command !== 'string') fail('command', command, 'a string', 'is not a string');
     else config = { ...config, command, shell: 'true' };
   }
   if (env !== undefined) {
@@ -87,7 +87,8 @@ export function changeOf(job: Job, wanted: Wanted, written = JSON.stringify(want
     faults.push(...found);
   }
   const ownTags = tags === undefined ? null : readTags(tags, fail, faults);
-  if (node !== undefined && (typeof node !== 'string' || node === '')) fail('node', node, 'a name', 'is no name');
+  if (node !== undefined && (typeof node !== 'string' || node === ''))
+    fail('node', node, 'a name', 'is not a valid name');
   if (faults.length > 0) throw invalid(`the run of job ${job.name}`, faults.slice(0, FAULTS_MAX));
   return {
     ...options,
@@ -131,13 +132,14 @@ type Fail = (field: string, value: Json, allowed: string, message: string) => vo
 /** If a variable is set twice, the executor uses the last value. */
 function variablesOf(env: Json, fail: Fail): ExecutorConfig {
   if (env === null || typeof env !== 'object' || Array.isArray(env)) {
-    fail('env', env, 'an object whose values are strings', 'is no object');
+    fail('env', env, 'an object whose values are strings', 'is not an object');
     return {};
   }
   const pairs = Object.entries(env);
   for (const [name, value] of pairs) {
-    if (typeof value !== 'string') fail(`env.${name}`, value, 'a text', 'is no text');
-    else if (!VARIABLE_NAME.test(name)) fail(`env.${name}`, name, VARIABLE_NAMES, 'is no name of a variable');
+    if (typeof value !== 'string') fail(`env.${name}`, value, 'a string', 'is not a string');
+    else if (!VARIABLE_NAME.test(name))
+      fail(`env.${name}`, name, VARIABLE_NAMES, 'is not a valid environment variable name');
   }
   return pairs.length === 0 ? {} : { env: writeVariables(env as Variables) };
 }

@@ -64,7 +64,7 @@ async function rekeySecrets(context: ApiContext, call: Call): Promise<Answer> {
   if (closed.length > 0) {
     const names = `${closed.slice(0, 10).join(', ')}${closed.length > 10 ? ` and ${closed.length - 10} more` : ''}`;
     const remedy = 'start this server with the previous key in --other-cluster-key-file, or set the secrets again';
-    throw new CodedError('conflict', `a key that this server does not have encrypts ${names}: ${remedy}`);
+    throw new CodedError('conflict', `this server lacks the key that encrypts ${names}: ${remedy}`);
   }
   for (const { name, sealed, value = '' } of opened) {
     const change = { kind: 'secret', name, value: { sealed: box.seal(name, value) }, instead: sealed } as const;
@@ -93,7 +93,9 @@ export function secretWarnings(
         `there is no secret ${name} yet: the webhook rejects requests until you run carillon secret set ${name}`,
     ),
     ...misnamedSecrets(job.executor, config).map((text) => `${shorten(text, 80)} ${STAYS}`),
-    ...(mentionsSecrets(job.processors) ? ['processors get no secrets: secret:NAME stays text there'] : []),
+    ...(mentionsSecrets(job.processors)
+      ? ['processors cannot use secrets: secret:NAME is treated as literal text there']
+      : []),
     ...(plain.length === 0
       ? []
       : [`${plain.join(', ')} ${plain.length === 1 ? 'holds a secret' : 'hold secrets'} in plain text: ${ADVICE}`]),

@@ -62,7 +62,7 @@ export function unknownFieldsError(document: Document, subject: string): CodedEr
   const names = unknownFields(document);
   if (names.length === 0) return undefined;
   if (Array.isArray(document['jobs']))
-    return new CodedError('invalid', `${subject}: jobs stand in the list itself, without a field jobs around it`);
+    return new CodedError('invalid', `${subject}: expected a plain list of jobs, not an object with a jobs field`);
   const fields = names.length === 1 ? 'field' : 'fields';
   const allowed = NAMES.join(', ');
   return new CodedError(

@@ -117,7 +117,7 @@ function readRun(
   wrong: (field: string, found: Json | undefined, allowed: string) => void,
 ): WorkerRun {
   if (!isId(execution)) wrong(`${field}.execution`, execution, 'the attempt');
-  if (typeof output !== 'string') wrong(`${field}.output`, output, 'a text');
+  if (typeof output !== 'string') wrong(`${field}.output`, output, 'a string');
   const { percent, text } = documentOf(progress);
   return {
     execution: String(execution),
@@ -133,7 +133,7 @@ function readEnd(
   field: string,
   wrong: (field: string, found: Json | undefined, allowed: string) => void,
 ): WorkerEnd {
-  if (error !== null && typeof error !== 'string') wrong(`${field}.error`, error, 'a text');
+  if (error !== null && typeof error !== 'string') wrong(`${field}.error`, error, 'a string');
   const retryInMs = readSaidRetry(retry);
   if (retry !== undefined && retry !== null && retryInMs === undefined) wrong(`${field}.retry`, retry, SAID_RETRY);
   return {

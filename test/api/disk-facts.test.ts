@@ -17,7 +17,7 @@ test('without a leader the check says what an operator can do about it', () => {
   assert.equal(heard('n1', 'n2'), 'no leader is known: an election takes about a second');
   assert.equal(
     heard('n1'),
-    'no leader is known: it takes 2 of 3 servers to elect one, and nothing is heard of name-of-n2, name-of-n3',
+    'no leader is known: it takes 2 of 3 servers to elect a leader, and nothing is heard of name-of-n2, name-of-n3',
   );
   assert.match(
     textOf(new Set(VOTERS), { isWounded: true }),
@@ -25,7 +25,7 @@ test('without a leader the check says what an operator can do about it', () => {
   );
   assert.equal(
     textOf(new Set(VOTERS), { silentVoters: ['n2', 'n3'] }),
-    'no leader is known: it takes 2 of 3 servers to elect one, and name-of-n2, name-of-n3 did not answer the last election: look at the log and the disk there',
+    'no leader is known: it takes 2 of 3 servers to elect a leader, and name-of-n2, name-of-n3 did not answer the last election: look at the log and the disk there',
   );
   assert.equal(
     textOf(new Set(VOTERS), { silentVoters: ['n3'] }),

@@ -65,8 +65,8 @@ test('a restore says what is wrong with a file that holds no jobs', async () => 
   const table: readonly (readonly [string, RegExp])[] = [
     [form('other', '[]'), /has no field named file/],
     [form('file', '{}'), /must contain a list of jobs/],
-    [form('file', '[1]'), /item 1 of the list is no job/],
-    ['[null]', /item 1 of the list is no job/],
+    [form('file', '[1]'), /item 1 of the list is not a job/],
+    ['[null]', /item 1 of the list is not a job/],
     ['[{"name": "a", "success_count": -1, "schedule": "@daily", "command": "a"}]', /success_count -1: is out of range/],
   ];
 

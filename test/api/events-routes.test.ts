@@ -117,7 +117,7 @@ test('so many clients may follow, and the next one is refused', async () => {
   const reply = await given.call('GET', '/v1/events');
 
   assert.equal(reply.status, 429);
-  assert.match(reply.text, /3 clients follow the events of this server/);
+  assert.match(reply.text, /3 clients are already streaming events from this server/);
 });
 
 test('events over HTTP go on, but in a crowd end after an hour: a proxy may keep the connection of a client that has gone', async () => {

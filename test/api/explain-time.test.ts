@@ -121,7 +121,7 @@ test('a missed time that a backfill has made up for says so', async () => {
     machine.finish(executionIdOf(run, 0, 1), 'succeeded');
   });
 
-  assert.match((await why('14:00')).answer as string, /^it did not run: .*; a backfill has made up for it since$/);
+  assert.match((await why('14:00')).answer as string, /^it did not run: .*; it has since been backfilled$/);
 });
 
 test('who asks about the newest time learns that the job is disabled now', async () => {
@@ -168,7 +168,7 @@ test('a time at which a job was not due is answered with those around it', async
 
   const { answer } = await why('2026-01-01T13:30:00Z');
 
-  const times = 'the last time before is 2026-01-01T14:00:00+01:00, the next one is 2026-01-01T15:00:00+01:00';
+  const times = 'the previous time is 2026-01-01T14:00:00+01:00, the next one is 2026-01-01T15:00:00+01:00';
   assert.equal(answer, `it will not be due then; ${times}`);
   assert.equal((await why('2026-01-01T14:00:00Z')).answer, 'it is due in 59m0s');
   assert.equal((await why('2026-01-01T13:00:00Z')).answer, 'it waits for a node with a free slot');
@@ -253,7 +253,7 @@ test('a child has no times, and says what keeps it from running after its parent
     answers.push(at(json, 'answer'));
   }
 
-  const text = 'it has no times of its own: it runs after each success of load';
+  const text = 'it has no schedule of its own: it runs after each success of load';
   assert.deepEqual(answers, [`${text}, whose last run failed`, text, `${text}; the job is disabled`]);
 });
 
@@ -267,7 +267,7 @@ test('a job without times of its own says how its newest run went', async () => 
 
   const { answer, steps } = await why();
 
-  assert.match(String(answer), /@manually; the newest run is from 2026-01-01T12:00:00Z: it ran: failed$/);
+  assert.match(String(answer), /@manually; the latest run is from 2026-01-01T12:00:00Z: it ran: failed$/);
   assert.match(JSON.stringify(steps), /"fired".*the run has ended: failed/);
 });
 
@@ -288,7 +288,7 @@ test('a child says which successes of its parent started no run, and why', async
 
   const [one, two] = [await afterSuccesses(1), await afterSuccesses(2)];
 
-  const rule = 'it has no times of its own: it runs after each success of load';
+  const rule = 'it has no schedule of its own: it runs after each success of load';
   const [first, second] = ['2026-01-01T12:01:00Z', '2026-01-01T12:02:00Z'];
   assert.equal((await one()).answer, `${rule}; the last one, at ${first}, started no run: the job was disabled`);
   assert.equal(
@@ -326,7 +326,7 @@ test('a delayed run that was withdrawn did not run', async () => {
 
   const { answer, steps } = await why();
 
-  assert.match(String(answer), /: it did not run: it was stopped before it began$/);
+  assert.match(String(answer), /: it did not run: it was cancelled before it started$/);
   assert.deepEqual(steps.slice(0, 2), ['fired', 'delayed by 1h']);
   assert.match(steps.slice(2).join(), /^the run has ended: cancelled[^,]*(, stopped [^,]*)?$/);
 });

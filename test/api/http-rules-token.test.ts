@@ -161,7 +161,7 @@ test('the door of a node that answers no calls has probes and metrics only, and 
   assert.deepEqual(await statusesOf(closed), [200, 503, 401, 401, 401]);
   assert.equal(ready.body, '[-] session failed: no leader heard\nnot ready\n');
   assert.equal(ready.headers['x-whom'], 'a1');
-  assert.equal(at(jobs.json(), 'detail'), 'a1 is an agent, and answers no calls: ask a server');
+  assert.equal(at(jobs.json(), 'detail'), 'a1 is an agent and does not serve the API: ask a server');
 });
 
 test('a node without a state leaves tokens of clients to servers: it says why it has no answer, and shows no metrics', async () => {

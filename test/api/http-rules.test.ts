@@ -106,7 +106,10 @@ test('who comes through a proxy with its name is told what lets it in', async ()
 
   const reply = await call('GET', '/v1/jobs', undefined, { host: 'jobs.example' });
 
-  assert.match(String(at(reply.json, 'detail')), /^Host names another machine, jobs.example: .* --api-token-file/);
+  assert.match(
+    String(at(reply.json, 'detail')),
+    /^the Host header refers to another machine, jobs.example: .* --api-token-file/,
+  );
 });
 
 const PROXIED = { host: '127.0.0.1:8080', origin: 'http://jobs.example:81' };
@@ -237,7 +240,7 @@ for (const [what, body, status, detail] of [
   ['a prototype key below a field', '{"name":"a","tags":{"__proto__":"x"}}', 400, /tags\.__proto__/],
   ['many values', `{"x":[${'1,'.repeat(100_001)}1]}`, 400, /too many values/],
   ['more than 1 MiB', `{"name":"${'a'.repeat(1024 * 1024)}"}`, 413, /1048576/],
-  ['10 MB', 'x'.repeat(10_000_000), 413, new RegExp(`of a job ${DEFAULT_LIMITS.entryBytesMax}$`)],
+  ['10 MB', 'x'.repeat(10_000_000), 413, new RegExp(`a job is limited to ${DEFAULT_LIMITS.entryBytesMax} bytes\\)$`)],
 ] as const) {
   test(`a put of ${what} is refused with ${status}`, async () => {
     const { call, backend } = setup();
@@ -258,7 +261,7 @@ test('a compressed body is refused with a hint', async () => {
   const reply = await call('POST', '/v1/jobs', '{}', { 'Content-Encoding': 'gzip' });
 
   assert.equal(reply.status, 400);
-  assert.match(String(at(reply.json, 'detail')), /gzip is not read/);
+  assert.match(String(at(reply.json, 'detail')), /gzip is not supported/);
 });
 
 for (const url of ['/v1/jobs/%zz', '/v1/jobs/%ff', `/v1/jobs/${'a'.repeat(5_000)}`]) {

@@ -59,7 +59,7 @@ test('a run says which members of its body it has not read, and where a field of
     [{ jobId: 17 }, 'unknown fields were ignored: jobId (did you mean key?)'],
     [{ dely: '2d' }, 'unknown fields were ignored: dely (did you mean delay?)'],
     [{ AT: '18:00' }, 'unknown fields were ignored: AT (did you mean at?)'],
-    [{ wait: false }, 'ignored in the body, since it belongs in the address: wait'],
+    [{ wait: false }, 'ignored in the body, because it belongs in the query string: wait'],
     [{ name: 'a', payload: 'x' }, undefined],
     [null, 'the body was ignored, since it is not a JSON object'],
     [[17], 'the body was ignored, since it is not a JSON object'],
@@ -116,7 +116,7 @@ test('a run with fields in the address, or with words of other queues, begins, a
   assert.deepEqual([misplaced.status, foreign.status], [200, 200]);
   assert.equal(
     misplaced.headers['Carillon-Warning'],
-    'ignored in the address, since it belongs in the body: delay, key',
+    'ignored in the query string, because it belongs in the body: delay, key',
   );
   assert.match(
     String(foreign.headers['Carillon-Warning']),

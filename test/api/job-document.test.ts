@@ -88,7 +88,7 @@ for (const [clock, changes, expected] of [
     assert.equal(writeInstant(Number(job.startsAtMs)), expected);
     const isMoved = !('starts_at' in changes) && 'timezone' in changes;
     assert.equal(
-      warnings.filter((text) => /^starts_at .* is read on the clock of .*: 2026/.test(text)).length,
+      warnings.filter((text) => /^starts_at .* is interpreted in time zone .*: 2026/.test(text)).length,
       isMoved ? 1 : 0,
     );
   });

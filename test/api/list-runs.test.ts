@@ -238,7 +238,10 @@ test('GET /v1/runs takes a cursor as it gave it, and refuses what is none', asyn
   assert.equal(first.headers['carillon-warning'], undefined);
   backend.listed = { items: [], next: null, isCut: true };
   const cut = await call('GET', '/v1/runs?group=job');
-  assert.match(String(cut.headers['carillon-warning']), /^the list ends after 0 jobs: there may be more/);
+  assert.match(
+    String(cut.headers['carillon-warning']),
+    /^the list ends after 0 jobs: more jobs may have matching runs/,
+  );
   for (const [field, value] of [
     ['cursor', 'c2'],
     ['state', 'broken'],

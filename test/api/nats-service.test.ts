@@ -134,7 +134,7 @@ test('a run whose output NATS cannot carry is answered with the end of it', asyn
 
   assert.equal(codeOf(reply), '');
   assert.match(String(at(reply.json(), 'run.executions.0.output')), /the end$/);
-  assert.match(reply.headers?.get('Carillon-Warning') ?? '', /outputs show their ends only/);
+  assert.match(reply.headers?.get('Carillon-Warning') ?? '', /outputs are truncated/);
 });
 
 test('a long run holds up nobody', async () => {

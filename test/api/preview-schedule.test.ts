@@ -98,5 +98,5 @@ test('a stored job with max_runs is shown with the times that are left, and says
 
   assert.equal((at(begun.json, 'times') as unknown[]).length, 2);
   assert.deepEqual(at(ended.json, 'times'), []);
-  assert.match(String(ended.headers['carillon-warning']), /the schedule has ended with the last of its runs/);
+  assert.match(String(ended.headers['carillon-warning']), /the schedule has ended after its last run/);
 });

@@ -93,7 +93,11 @@ test('a failure that is about no job is the answer to the call', async () => {
 
 for (const [what, body, detail] of [
   ['501 jobs', Array(501).fill(job('a')), /^the list has 501 jobs, but the limit is 500 per request/],
-  ['600 KB', [job('a', { command: 'x'.repeat(600_000) })], /^the list has 6000\d\d bytes: at most 524288 are taken/],
+  [
+    '600 KB',
+    [job('a', { command: 'x'.repeat(600_000) })],
+    /^the list has 6000\d\d bytes, but the limit is 524288 per request/,
+  ],
 ] as const) {
   test(`a list of ${what} is refused with the limit`, async () => {
     const { call, backend } = setup();

@@ -3,12 +3,12 @@ import { test } from 'node:test';
 import { receiverWarnings } from '../../src/api/message-operations.ts';
 import { fullJob, type Job } from '../../src/jobs/job.ts';
 
-const MAILS = 'notify sends mails, and this server has no --mail-host';
+const MAILS = 'notify sends email, but this server has no --mail-host';
 
 const SAID: readonly (readonly [notify: Job['notify'], said: string])[] = [
   [null, ''],
   [{ to: ['ops'] }, ''],
-  [{ to: ['opps'] }, 'notify names receivers that this server does not know: opps (did you mean ops?)'],
+  [{ to: ['opps'] }, 'notify refers to channels that this server does not know: opps (did you mean ops?)'],
   [{ to: ['ops', 'ann@example.org'] }, MAILS],
   [{ on: ['failed'] }, MAILS],
 ];

@@ -164,7 +164,7 @@ test('an address, which proxies write into their logs, changes no run', async ()
   const line = await call('POST', '/v1/exec?command=uptime');
 
   assert.deepEqual([reply.status, line.status], [200, 400]);
-  assert.match(String(reply.headers['carillon-warning']), /since it belongs in the body: command, payload/);
+  assert.match(String(reply.headers['carillon-warning']), /because it belongs in the body: command, payload/);
   assert.deepEqual(
     backend.submissions.map(({ intent }) => intent),
     [{ type: 'run-job', name: 'a' }],

@@ -377,7 +377,7 @@ test('a cursor that is none is refused with field, value and what is allowed', a
   assert.deepEqual(at(reply.json, 'errors.0'), {
     field: 'cursor',
     value: 'abc',
-    allowed: 'the `next` of an earlier answer',
+    allowed: 'the `next` of an earlier response',
     message: 'is not allowed',
   });
 });

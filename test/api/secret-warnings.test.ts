@@ -13,7 +13,7 @@ const SAID: readonly (readonly [changes: Partial<Job>, said: RegExp])[] = [
   [{ env: { A: 'secret:a/b' } }, /^secret:a\/b stays text/],
   [{ executorConfig: { command: `login ${INSIDE}` } }, /^\$\{secret:db\} stays text: .* commands get secrets by env/],
   [{ env: { DB_PASSWORD: 'x' } }, /^env\.DB_PASSWORD holds a secret in plain text: store it with carillon secret set/],
-  [{ processors: { http: { headers: 'secret:known' } } }, /^processors get no secrets/],
+  [{ processors: { http: { headers: 'secret:known' } } }, /^processors cannot use secrets/],
 ];
 
 function warningsOf(changes: Partial<Job>, level = 8): string {

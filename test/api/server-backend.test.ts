@@ -31,7 +31,7 @@ test('a read is 504 while the disk does not follow, and never shows what is old'
   const reply = await call('GET', '/v1/jobs/a');
 
   assert.equal(reply.status, 504);
-  assert.match(reply.text, /the disk does not have yet what this server has applied/);
+  assert.match(reply.text, /this server has not yet written its applied changes to disk/);
 });
 
 test('a server of a cluster that has just been founded has its name before it has a row', async () => {

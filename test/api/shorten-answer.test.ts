@@ -72,7 +72,7 @@ test('a run keeps its id, its state and the end of its output', () => {
   assert.match(String(at(json, 'run.executions.0.output')), /the end$/);
   assert.equal(at(json, 'run.executions.0.output_truncated'), true);
   assert.equal(at(json, 'executor_config.command'), '/bin/true');
-  assert.match(warning, /: outputs show their ends only$/);
+  assert.match(warning, /: outputs are truncated$/);
 });
 
 test('each of 100 jobs keeps its outcome, and its next time', () => {
@@ -82,7 +82,7 @@ test('each of 100 jobs keeps its outcome, and its next time', () => {
   assert.equal(items.length, 100);
   for (const item of items)
     assert.deepEqual([at(item, 'outcome'), at(item, 'job.next')], ['created', '2026-11-25T12:02:00Z']);
-  assert.match(warning, /: jobs show some of their fields only$/);
+  assert.match(warning, /: some job fields are omitted$/);
 });
 
 test('a job that is read comes whole or not at all, since it may be put back', () => {

@@ -69,7 +69,7 @@ test('each operation on one job or run refuses those that the token is not for, 
       assert.equal(reply.status, 403, `${route} ${name}: ${reply.text}`);
       assert.match(
         String(at(reply.json, 'detail')),
-        /token db may not touch job .*: it is for jobs backup-\* with label/,
+        /token db may not access job .*: it is for jobs backup-\* with label/,
       );
     }
   }
@@ -255,7 +255,7 @@ test('a run is given no secret of others, and a job that names one gets no other
   );
   assert.match(
     String(at(other.json, 'detail')),
-    /may not touch secret payroll in job backup-a: its jobs may name db-\*/,
+    /may not access secret payroll in job backup-a: its jobs may name db-\*/,
   );
 });
 

@@ -160,7 +160,7 @@ test('a refusal of a known token is noted with its name, one without a token is 
 
   assert.match(
     String(at(reply.json, 'detail')),
-    /^'delete' needs the role operator, and token ann has the role viewer\. An admin makes another token by: carillon token create <name> --role operator$/,
+    /^'delete' needs the role operator, and token ann has the role viewer\. An admin can create another token with: carillon token create <name> --role operator$/,
   );
   const by = { door: 'http', address: '127.0.0.1', hasToken: true, token: 'ann' };
   assert.deepEqual(refusals, [{ by, operation: 'delete', about: 'a' }]);

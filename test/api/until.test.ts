@@ -21,7 +21,7 @@ for (const [until, method, status] of [
     assert.equal(reply.status, status);
     assert.equal(backend.submissions.length, method === 'POST' && status === 200 ? 1 : 0);
     if (status === 408)
-      assert.match(String(at(reply.json, 'detail')), /^nothing was done: .* until 2026-11-25T11:59:59/);
+      assert.match(String(at(reply.json, 'detail')), /^nothing was done .* deadline was 2026-11-25T11:59:59/);
     if (status === 400) assert.match(String(at(reply.json, 'detail')), /Carillon-Until "soon": .*such as 20/);
   });
 }

@@ -86,7 +86,7 @@ test('why names the run by hand that went on at a time that no schedule has', as
     during.out,
     /run 0-2a-h1, started by hand, went on then: succeeded; its output: carillon run logs 0-2a-h1/,
   );
-  assert.match(after.out, /it was not due then; the last time before is 2026-11-25T13:00:00\+01:00\n$/);
+  assert.match(after.out, /it was not due then; the previous time is 2026-11-25T13:00:00\+01:00\n$/);
 });
 
 test('why says when the next attempt of a run begins', async () => {
@@ -100,7 +100,7 @@ test('why says when the next attempt of a run begins', async () => {
 
   const { out } = await cli(['job', 'why', 'a']);
 
-  assert.match(out, /: attempt 1 ended as failed, and another one follows at 2199-11-25T13:00:30\+01:00\n/);
+  assert.match(out, /: attempt 1 ended as failed, and will be retried at 2199-11-25T13:00:30\+01:00\n/);
 });
 
 test('why says what a retry waits for whose time has come', async () => {
@@ -115,10 +115,7 @@ test('why says what a retry waits for whose time has come', async () => {
 
   const { out } = await cli(['job', 'why', 'a']);
 
-  assert.match(
-    out,
-    /ended as failed, and another one follows; it waits for a free slot on a1, which alone may run it\n/,
-  );
+  assert.match(out, /ended as failed, and will be retried; it waits for a free slot on a1, which alone may run it\n/);
 });
 
 test('times of several jobs are on the clock of the terminal, those of one job on its own', async () => {

@@ -20,7 +20,7 @@ for (const [what, args, input, expected] of [
     'a list within an object',
     ['job', 'put', '-'],
     '{"jobs":[{"name":"a"}]}',
-    /^carillon: job file -: jobs stand in the list itself, without a field jobs around it\n$/,
+    /^carillon: job file -: expected a plain list of jobs, not an object with a jobs field\n$/,
   ],
   [
     'several wrong fields',

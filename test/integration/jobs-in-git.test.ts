@@ -175,7 +175,7 @@ describe('job files', () => {
     assert.doesNotMatch(text.out + json.out, /hunter22/);
     assert.match(json.out, /\{"field":"env\.PATH","before":null,"after":"\/opt\/bin"\}/);
     assert.deepEqual(text.error.match(/^.*--mail-host.*$/gm)?.length, 1, text.error);
-    assert.match(text.error, /2 jobs \(mails-1, mails-2\): notify sends mails, and this server has no --mail-host/);
+    assert.match(text.error, /2 jobs \(mails-1, mails-2\): notify sends email, but this server has no --mail-host/);
   });
 
   test('a job that was changed between plan and write is not overwritten, and the others are stored', async () => {

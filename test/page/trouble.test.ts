@@ -72,7 +72,7 @@ test('a run that waits for a shared limit names the limit and the run that holds
 test('a job that never ran since its parent fails says so, and a display name hides no name', async () => {
   const child = await openTab('jobs/load');
   await child
-    .getByText(/It has no times of its own: it runs after each success of extract, whose last run failed/)
+    .getByText(/It has no schedule of its own: it runs after each success of extract, whose last run failed/)
     .waitFor();
 
   const parent = await openTab('jobs/extract');

@@ -48,7 +48,7 @@ export async function admit(context: ApiContext, door: Door, operation: Operatio
   const { limits } = token.value;
   if (limits === undefined) return { context: watched, call };
   const forbid = (what: string, why = `it is for ${limitWords(limits)}`): CodedError =>
-    noted(forbidden(`'${operation.name}': token ${token.name} may not touch ${what}: ${why}`));
+    noted(forbidden(`'${operation.name}': token ${token.name} may not access ${what}: ${why}`));
   const { messages } = context;
   const backend = limitedBackend(context.backend, limits, forbid);
   const judging = { backend, limits, refuse: forbid };
@@ -101,7 +101,7 @@ export function tooLow(rights: Rights, what: string, role: Role): CodedError {
 }
 
 function forbidden(why: string, flags = ''): CodedError {
-  return new CodedError('forbidden', `${why}. An admin makes another token by: carillon token create${flags}`);
+  return new CodedError('forbidden', `${why}. An admin can create another token with: carillon token create${flags}`);
 }
 
 function callerOf({ token, hasToken }: Rights): string {

@@ -68,7 +68,7 @@ const OTHER: Stranger = {
   reason: 'its token is invalid',
   advice: `this node asks for its API token, and got another one: ${HOW}`,
 };
-const ANOTHER = 'an admin makes another one by: carillon token create';
+const ANOTHER = 'an admin can create a new one with: carillon token create';
 const UNKNOWN: Stranger = {
   reason: 'its token is not known',
   advice: `this cluster does not know the token, which may have been revoked: ${ANOTHER}`,

@@ -139,8 +139,8 @@ async function judgedPut(
 ): Promise<WantedJob> {
   const { backend, limits, refuse } = judging;
   const job = fullJob(wanted.job);
-  if (!fits(limits, job)) throw refuse(`job ${job.name} as it is to be`);
-  if (!mayRunAs(limits, job)) throw refuse(`job ${job.name} as it is to be`, suWhy(limits));
+  if (!fits(limits, job)) throw refuse(`job ${job.name} as submitted`);
+  if (!mayRunAs(limits, job)) throw refuse(`job ${job.name} as submitted`, suWhy(limits));
   mustNameOwnSecrets(judging, job, secretsOfJob(job));
   const stored = await ownJob(judging, job.name);
   const heard = stored === undefined ? [] : startsBy(stored.job).subjects;

@@ -96,7 +96,7 @@ const LIST_MAX = 100;
 const TEXT_MAX = 255;
 const PATTERN = /^[\p{Ll}\p{Lo}\p{Lm}\p{M}\p{N}_*-]+$/u;
 const SECRETS = /^[A-Za-z0-9_.*-]+$/;
-const EXPIRES = 'a time to come, such as 90d, 12h or 2027-12-24T18:00:00Z';
+const EXPIRES = 'a future time, such as 90d, 12h or 2027-12-24T18:00:00Z';
 
 type Fail = (field: string, value: Json, allowed: string, message?: string) => void;
 

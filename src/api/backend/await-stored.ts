@@ -22,7 +22,7 @@ export async function awaitStored(
   if (outcome.type === 'answer') return awaitReplaced(reader, clock, indexOf(outcome.answer));
   // Reading the disk now could return older data than this server has already served.
   const { code, message } = outcome;
-  throw new CodedError(code, `the disk does not have yet what this server has applied: try again (${message})`);
+  throw new CodedError(code, `this server has not yet written its applied changes to disk: try again (${message})`);
 }
 
 /** Reads a job from the state machine without waiting for a flush. A linearizable read sees all acknowledged writes. */

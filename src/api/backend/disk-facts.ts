@@ -47,7 +47,7 @@ function whyNone(reader: DiskReader, { voters, heard, standing }: Hearing): stri
   if (typeof heard === 'string') return `NATS at ${heard} does not answer`;
   const silent = voters.filter((voter) => !heard.has(voter));
   const needed = majority(voters.length);
-  const rule = `it takes ${needed} of ${voters.length} servers to elect one`;
+  const rule = `it takes ${needed} of ${voters.length} servers to elect a leader`;
   if (voters.length - silent.length < needed) return `${rule}, and nothing is heard of ${namesOf(reader, silent)}`;
   if (standing?.isWounded === true)
     return (

@@ -22,7 +22,7 @@ export interface ReadableStateOptions {
 /** How long after start-up reads wait for a leader. Servers that start together elect one sooner. */
 const START_MS = 5_000;
 const LOOK_MS = 50;
-const REMOVED = 'the other servers do not count this one among them, so what it has is old: ask another server';
+const REMOVED = 'this server is no longer a cluster member, so its data is stale: ask another server';
 
 export class ReadableState {
   readonly #options: ReadableStateOptions;

@@ -11,7 +11,7 @@ interface ProbeOptions extends DoorOptions {
 
 /** For agents: serves probes and metrics, and tells API clients to use a server. */
 export function createProbeDoor(options: ProbeOptions): HttpDoor {
-  const detail = `${options.nodeName} is an agent, and answers no calls: ask a server`;
+  const detail = `${options.nodeName} is an agent and does not serve the API: ask a server`;
   return createSilentDoor(options, () => problem('not-found', detail));
 }
 

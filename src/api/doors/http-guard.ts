@@ -62,7 +62,7 @@ export function pageHeaders(headers: Readonly<Record<string, string | string[] |
 export function foreignPage({ host, origin, proxied, site }: PageHeaders, isLoopback: boolean): string | undefined {
   if (isLoopback && host !== undefined && !isLoopbackHost(nameOf(host))) {
     const open = 'without --api-token-file this node answers to localhost and 127.0.0.1 only';
-    return `Host names another machine, ${shorten(host, 100)}: ${open}. ${BEHIND_NAMED_PROXY}`;
+    return `the Host header refers to another machine, ${shorten(host, 100)}: ${open}. ${BEHIND_NAMED_PROXY}`;
   }
   if (origin === undefined || site === 'same-origin') return undefined;
   if (isSameHost(origin, host) || isSameHost(origin, proxied)) return undefined;

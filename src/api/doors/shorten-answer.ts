@@ -19,9 +19,9 @@ interface Cut {
 }
 
 /** JSON escaping can expand a character to six bytes. */
-const OUTPUTS: Cut = { warning: 'outputs show their ends only', apply: cutOutputs, shares: [1, 0.5, 0.15, 0] };
+const OUTPUTS: Cut = { warning: 'outputs are truncated', apply: cutOutputs, shares: [1, 0.5, 0.15, 0] };
 const RESULTS: Cut = { warning: 'function results are omitted', apply: leaveOutResults, shares: [0] };
-const JOBS: Cut = { warning: 'jobs show some of their fields only', apply: cutJobs, shares: [0] };
+const JOBS: Cut = { warning: 'some job fields are omitted', apply: cutJobs, shares: [0] };
 const LISTS: Cut = { warning: 'lists are truncated', apply: cutLists, shares: [0.9, 0.5, 0] };
 
 export interface FittingAnswer {
