@@ -11,7 +11,7 @@ groups:
         annotations:
           summary: '{{ $value | printf "%.0f" }} runs ended as {{ $labels.outcome }} in the last 10 minutes'
           description: "Jobs failed after all their retries. `carillon run failures` lists them with exit code and last line."
-          runbook: docs/operations.md#each-morning
+          runbook: docs/operations.md#daily-checks
 
       - alert: CarillonJobFailing
         expr: carillon_job_status{status=~"failed|partially_failed"} == 1
@@ -20,7 +20,7 @@ groups:
         annotations:
           summary: "The last run of {{ $labels.job_name }} ended as {{ $labels.status }}"
           description: "Names the job that fails, until a run succeeds. Only for jobs that `job-metrics` shows."
-          runbook: docs/operations.md#each-morning
+          runbook: docs/operations.md#daily-checks
 
       - alert: CarillonTimeMissed
         expr: max by (job, cluster_name, reason) (increase(carillon_server_fires_total{outcome="missed"}[10m]) * on (job, instance) group_left (cluster_name) carillon_cluster_info) > 0
@@ -49,7 +49,7 @@ groups:
         annotations:
           summary: "A message has waited for its receiver for {{ $value | humanizeDuration }}"
           description: "A receiver does not accept messages, so nobody is told of jobs that fail. `carillon message list` says why."
-          runbook: docs/messages.md#rules
+          runbook: docs/notifications.md#rules
 
       - alert: CarillonMessagesLost
         expr: increase(max by (job, cluster_name) (carillon_messages_undelivered_total * on (job, instance) group_left (cluster_name) carillon_cluster_info)[1h:]) > 0
@@ -58,7 +58,7 @@ groups:
         annotations:
           summary: '{{ $value | printf "%.0f" }} messages were given up in the last hour'
           description: "Somebody was not told of a job. `carillon message list` says who, and why."
-          runbook: docs/messages.md#rules
+          runbook: docs/notifications.md#rules
 
       - alert: CarillonWorkLost
         expr: sum by (job, cluster_name) (increase(carillon_executions_total{outcome="lost"}[10m]) * on (job, instance) group_left (cluster_name) carillon_cluster_info) > 0
@@ -67,7 +67,7 @@ groups:
         annotations:
           summary: '{{ $value | printf "%.0f" }} executions were lost with their nodes'
           description: "Nodes died while jobs ran there. Only jobs with `on_lost: retry` run again."
-          runbook: docs/operations.md#when-something-fails
+          runbook: docs/operations.md#failure-modes
 
       - alert: CarillonSlotsFull
         expr: carillon_slots{state="free"} == 0 and on (job, instance) carillon_slots{state="used"} > 0
@@ -77,7 +77,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has had no free slot for 10 minutes"
           description: "Runs wait for a slot. Add agents, raise `slots`, or look for jobs that do not end."
-          runbook: docs/troubleshooting.md#a-job-does-not-end
+          runbook: docs/troubleshooting.md#a-job-hangs
 
   - name: carillon-cluster
     rules:
@@ -99,7 +99,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           description: "After the loss of one of three servers, the next loss stops everything. Start the node again."
-          runbook: docs/operations.md#bringing-a-server-back
+          runbook: docs/disaster-recovery.md#replace-a-server
 
       - alert: CarillonNodeUnnamed
         expr: up{job="carillon"} == 1 unless on (job, instance) carillon_cluster_info
@@ -109,7 +109,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not say to which cluster it belongs"
           description: "Most alerts leave the node out. Upgrade it, or load the `alerts.yml` of its version."
-          runbook: docs/operations.md#alerts
+          runbook: docs/monitoring.md#alerts
 
       - alert: CarillonNodeFailed
         expr: carillon_node_up == 0
@@ -119,7 +119,7 @@ groups:
         annotations:
           summary: "The {{ $labels.kind }} {{ $labels.node_name }} is gone"
           description: "The leader does not hear the node, which did not stop in order. Start it again; after a day the alert ends by itself."
-          runbook: docs/operations.md#when-something-fails
+          runbook: docs/operations.md#failure-modes
 
       - alert: CarillonNatsGone
         expr: carillon_nats_connected == 0
@@ -129,7 +129,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has lost NATS ({{ $labels.connection }})"
           description: "Without NATS nothing fires. `api` serves clients; the other connections link the nodes."
-          runbook: docs/operations.md#when-something-fails
+          runbook: docs/operations.md#failure-modes
 
       - alert: CarillonNatsMessagesDropped
         expr: sum by (job, instance, reason) (increase(carillon_nats_messages_dropped_total{reason!~"overlap|disabled"}[10m])) > 0
@@ -185,7 +185,7 @@ groups:
         annotations:
           summary: "Two servers of {{ $labels.cluster_name }} have different states"
           description: "The log of the servers says which one is wrong."
-          runbook: docs/operations.md#a-wrong-state
+          runbook: docs/disaster-recovery.md#state-divergence
 
       - alert: CarillonJobQuarantined
         expr: max by (job, cluster_name) (carillon_quarantined_jobs * on (job, instance) group_left (cluster_name) carillon_cluster_info) > 0
@@ -212,7 +212,7 @@ groups:
         annotations:
           summary: "The leader of {{ $labels.cluster_name }} removed a server that was gone for too long"
           description: "`remove-gone-after` removed it. Replace the server."
-          runbook: docs/operations.md#changing-the-servers
+          runbook: docs/operations.md#add-and-remove-servers
 
       - alert: CarillonResultsWait
         expr: carillon_outbox_entries > 1000
@@ -231,7 +231,7 @@ groups:
         annotations:
           summary: "A backup of the cluster {{ $labels.cluster_name }} has been overdue for {{ $value | humanizeDuration }}"
           description: "The leader makes no backup, and its log says why."
-          runbook: docs/backup.md#on-a-schedule
+          runbook: docs/backup.md#scheduled-backups
 
   - name: carillon-machines
     rules:
@@ -242,7 +242,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B free on its disk"
           description: "Make room soon."
-          runbook: docs/operations.md#a-disk-that-fills-up
+          runbook: docs/operations.md#low-disk-space
 
       - alert: CarillonDiskFull
         expr: carillon_disk_free_bytes < 1.05e8 or carillon_disk_free_files < 1024
@@ -252,7 +252,7 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is nearly full"
           description: "Less than `min-free-mib` is free, so new jobs are refused and soon no work starts. Make room now."
-          runbook: docs/operations.md#a-disk-that-fills-up
+          runbook: docs/operations.md#low-disk-space
 
       - alert: CarillonDiskSlow
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(carillon_raft_fsync_seconds_bucket[5m]))) > 0.05
@@ -272,7 +272,7 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} differs by {{ $value | humanizeDuration }}"
           description: "Correct the clock of the leader. Until then the clocks of the other servers count."
-          runbook: docs/operations.md#clocks
+          runbook: docs/operations.md#clock-skew
 
       - alert: CarillonThreadStuck
         expr: carillon_thread_up == 0
@@ -282,7 +282,7 @@ groups:
         annotations:
           summary: "The thread {{ $labels.thread }} of {{ $labels.instance }} does not answer"
           description: "The machine is far too busy, or the node hangs. Restart the node if this lasts."
-          runbook: docs/operations.md#stopping-a-node
+          runbook: docs/operations.md#graceful-shutdown
 
   - name: carillon-messages
     rules:
@@ -293,7 +293,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} dropped messages of a node that does not belong here: {{ $labels.reason }}"
           description: "A node has another cluster key, cluster or version."
-          runbook: docs/operations.md#changing-secrets
+          runbook: docs/operations.md#credential-rotation
 
       - alert: CarillonMessageRepeated
         expr: sum by (job, instance) (increase(carillon_invalid_frames_total{reason="replay"}[5m])) > 0
@@ -302,7 +302,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} received messages of nodes a second time"
           description: "Somebody repeats messages of nodes: change the NATS password of the nodes. Or a copy of a data directory runs."
-          runbook: docs/operations.md#changing-secrets
+          runbook: docs/operations.md#credential-rotation
 
       - alert: CarillonNatsSlow
         expr: sum by (job, instance) (increase(carillon_unsent_frames_total{reason="congested"}[5m])) > 0
@@ -320,7 +320,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} dropped messages that NATS does not carry"
           description: "Raise `max_payload` of NATS, then restart NATS."
-          runbook: docs/nats.md#the-servers-of-nats
+          runbook: docs/nats.md#nats-server-configuration
 
       - alert: CarillonServerErrors
         expr: sum by (job, cluster_name, operation, status) (rate(carillon_requests_total{status=~"5.."}[5m]) * on (job, instance) group_left (cluster_name) carillon_cluster_info) > 0

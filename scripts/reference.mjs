@@ -1,4 +1,4 @@
-// Writes docs/reference/ from the tables of the code: `npm run reference`. test/reference.test.ts holds the pages against it.
+// Generates docs/reference/ from tables in the source: `npm run reference`. test/reference.test.ts checks that the pages are current.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
@@ -27,13 +27,18 @@ const { Command } = await import('commander');
 const program = new Command('carillon');
 await registerClientCommands(program);
 
-/** By file name. `operations` may be another table, for the test. */
+/** Returns the pages by file name. Tests can pass their own table of `operations`. */
 export function referencePages(operations = API) {
   const { schemas } = openApiDocument(operations, QUERY_EVERYWHERE, '').components;
   return {
+    'README.md': page(
+      'Reference',
+      'These pages are generated from the source by `npm run reference`. For guides, see the [README](../../README.md#documentation).',
+      table(['Page', 'Contents'], INDEX),
+    ),
     'job-fields.md': page(
-      'Fields of a job',
-      'A job is a JSON object with these fields; all but `name` have a default. [Jobs](../jobs.md) says how they work together.',
+      'Job fields',
+      'A job is a JSON object with these fields. [Jobs](../jobs.md) explains how they work together.',
       table(
         ['Field', 'Type', 'Default', 'Meaning'],
         DOCUMENT_FIELDS.map(({ json, kind, standard, standardText, meaning }) => [
@@ -46,23 +51,26 @@ export function referencePages(operations = API) {
     ),
     'executors.md': page(
       'Executors',
-      "A job's `executor` says how the job does its work, and `executor_config` holds the options. All options are strings, as in Dkron; numbers and `true` are turned into strings.",
+      "A job's `executor` determines how it runs, and `executor_config` holds the executor's options. As in Dkron, all options are strings; numbers and booleans are converted.",
       ...Object.entries(EXECUTORS).map(([name, kind]) => executorText(name, kind)),
     ),
     'operations.md': page(
-      'Operations',
-      'Each operation answers by HTTP and by NATS, with the same JSON. Over NATS the subject begins with `carillon.<cluster>.api.`, and names, ids and query fields stand in one JSON object. [The API](../api.md) says how both doors behave. The server reads no `Content-Type` and no packed bodies. If an answer does not fit the `max_payload` of NATS, the server shortens it, and `Carillon-Warning` says how; a job, or a list that has pages, is refused with 413 instead. On streams something comes at least every 10 s, if only a comment or a message `waiting`. At most 1,000 clients can read the changes of a server; if half of these places are taken, changes over HTTP end after an hour, and over NATS a plain request for them after a minute. Every server describes its operations at `GET /v1/openapi.json`.',
+      'API operations',
+      'Every operation is available over HTTP and NATS, with the same JSON. NATS subjects start with `carillon.<cluster>.api.`, and the request is one JSON object with the names, IDs and query fields. The [API guide](../api.md) describes both transports, and `GET /v1/openapi.json` returns an OpenAPI document.',
+      'The server ignores `Content-Type` and does not accept compressed bodies. If a response exceeds the NATS `max_payload`, the server truncates it and explains how in `Carillon-Warning`; a job or a paginated list is rejected with 413 instead.',
+      'Streams send a keep-alive (a comment or a `waiting` message) at least every 10 s. At most 1,000 clients can watch one server for changes. Once half of that capacity is in use, change streams end after an hour over HTTP, and after a minute for a plain NATS request.',
       ...operations.map(operationText),
-      `## Everywhere\n\n${paramTable(QUERY_EVERYWHERE)}`,
+      `## Common parameters\n\n${paramTable(QUERY_EVERYWHERE)}`,
     ),
     'answers.md': page(
-      'Answers',
-      'Times are RFC 3339 in UTC. Later versions may add fields, and a job may lack those that are at their default. `output` holds the last 256,000 bytes of an attempt, then why it failed, such as `exit status 3`; one answer carries 8 MiB of whole outputs, and only the ends of the others. Neighbouring nominal times that were skipped or missed for one reason are one item. The header `Carillon-Replaced` is `true` if a put has replaced a job, `X-Whom` names the node that answered, and `Carillon-Warning` fields that an operation does not read.',
+      'API responses',
+      'Times are RFC 3339 in UTC. Later versions may add fields, and job fields at their default may be omitted. `output` contains the last 256,000 bytes of an attempt, followed by the failure reason, such as `exit status 3`. One response carries up to 8 MiB of full outputs; further outputs are truncated to their tail. Consecutive scheduled times that were skipped or missed for the same reason form one item.',
+      'The `Carillon-Replaced` header is `true` if the request replaced an existing job, `X-Whom` identifies the responding node, and `Carillon-Warning` lists fields that the operation ignored.',
       ...Object.entries(schemas).map(([name, schema]) => `## ${name}\n\n${schemaTable(schema)}`),
     ),
     'outcomes.md': page(
       'Outcomes',
-      'Each nominal time of a job is `open` until its run starts, and `ran` from then on: the executions of the run say how it ended. If the job did not run, the time is `skipped` or `missed`, with a reason. Neighbouring times with one outcome and reason are one stretch, of which a job keeps the newest 20,000. If 90,000 runs wait, the cluster refuses runs by hand and backfills; from 100,000 on, scheduled runs are `shed`. [Troubleshooting](../troubleshooting.md#a-job-did-not-run) has remedies.',
+      'A scheduled time is `open` until its run starts, and `ran` afterwards; the executions of the run show how it ended. If the job did not run, the time is `skipped` or `missed`, with a reason. Consecutive times with the same outcome and reason are stored as one range, and each job keeps its newest 20,000 ranges. When 90,000 runs are waiting, the cluster rejects manual runs and backfills; at 100,000, scheduled runs are `shed`. See [Troubleshooting](../troubleshooting.md#a-job-did-not-run) for fixes.',
       table(
         ['Outcome', 'Reason', 'Meaning'],
         Object.entries({ skipped: SKIP_REASONS, missed: MISS_REASONS }).flatMap(([outcome, reasons]) =>
@@ -71,10 +79,10 @@ export function referencePages(operations = API) {
       ),
     ),
     'settings.md': page(
-      'Settings of a node',
-      'Each setting is a flag of `carillon dev`, `server` and `agent`, a variable, and a key in the settings file (`--config`). A flag counts before a variable, a variable before the file.',
+      'Node settings',
+      'Each setting can be a flag of `carillon dev`, `server` or `agent`, an environment variable, or a key in the settings file (`--config`). Flags take precedence over environment variables, which take precedence over the file.',
       table(
-        ['Flag', 'Variable', 'Default', 'Allowed', 'Meaning'],
+        ['Flag', 'Environment variable', 'Default', 'Allowed', 'Meaning'],
         Object.entries(SETTINGS).map(([name, { placeholder, standards, allowed, help, meaning = help }]) => [
           code(`--${name} ${placeholder}`.trim()),
           code(variableOf(name)),
@@ -84,12 +92,12 @@ export function referencePages(operations = API) {
         ]),
       ),
     ),
-    'messages.md': page(
-      'Messages',
-      'Receivers stand in the file that `--messages-file` names, processors in the field `processors` of a job. [Messages](../messages.md) says how both work.',
-      `## Happenings\n\n${meanings('Happening', HAPPENINGS)}`,
+    'notifications.md': page(
+      'Notifications',
+      'Receivers are defined in the `--messages-file`, and processors in the `processors` field of a job. The [notifications guide](../notifications.md) explains both.',
+      `## Event types\n\n${meanings('Event type', HAPPENINGS)}`,
       EVENT,
-      `## Variables\n\nTemplates write them as \`{{.JobName}}\`.\n\n${meanings('Variable', VARIABLES)}`,
+      `## Variables\n\nIn templates, write them as \`{{.JobName}}\`.\n\n${meanings('Variable', VARIABLES)}`,
       ...Object.entries(RECEIVERS).map(([name, { does: meaning, options }]) =>
         optionsText(`Receiver ${name}`, sentence(meaning), options),
       ),
@@ -99,9 +107,9 @@ export function referencePages(operations = API) {
     ),
     'metrics.md': page(
       'Metrics',
-      '`GET /metrics` gives them as Prometheus text. Metrics have the name of a job as a label only with `--job-metrics`. Where two threads of a node have the same metric, a label `thread` tells them apart.',
+      '`GET /metrics` serves these in the Prometheus text format. Metrics are labelled by job name only with `--job-metrics`. If two threads of a node report the same metric, the `thread` label distinguishes them.',
       table(
-        ['Metric', 'Kind', 'Labels', 'Meaning', 'Watch'],
+        ['Metric', 'Type', 'Labels', 'Meaning', 'What to watch'],
         Object.entries(METRICS).map(([name, { kind, labels, help, advice }]) => [
           code(name),
           kind,
@@ -113,9 +121,9 @@ export function referencePages(operations = API) {
     ),
     'alerts.md': page(
       'Alerts',
-      '`deploy/alerts.yml` has these rules for Prometheus; [operations](../operations.md#alerts) says how to load them.',
+      '`deploy/alerts.yml` defines these Prometheus alerting rules. See [Monitoring](../monitoring.md#alerts).',
       table(
-        ['Alert', 'Severity', 'What to do', 'Page'],
+        ['Alert', 'Severity', 'What to do', 'Runbook'],
         alertRules().map(({ alert, severity, description, runbook }) => [
           code(alert),
           severity,
@@ -126,12 +134,12 @@ export function referencePages(operations = API) {
     ),
     'exit-codes.md': page(
       'Exit codes',
-      `## Of a node\n\nThe last log line says more. Let your supervisor restart a node after 1 and 7, but not after 2 to 6.\n\n${exitTable([...OTHER_EXITS.node, ...Object.values(NODE_EXITS)])}`,
-      `## Of client commands\n\n\`carillon job run\`, \`exec\` and \`run wait\` end with the highest exit code of the job on all its nodes, and with 128+n if signal n ended it. After 125, \`carillon job run\` may have started the run all the same: repeat it with the same \`--request-id\`. All client commands have these:\n\n${exitTable(OTHER_EXITS.client)}`,
+      `## Nodes\n\nThe last log line has details. Configure your supervisor to restart a node after codes 1 and 7, but not after 2 to 6.\n\n${exitTable([...OTHER_EXITS.node, ...Object.values(NODE_EXITS)])}`,
+      `## Client commands\n\n\`carillon job run\`, \`exec\` and \`run wait\` exit with the job's highest exit code across its nodes, or with 128+n if signal n terminated it. After code 125, \`carillon job run\` may still have started the run, so retry with the same \`--request-id\`. These codes apply to all client commands:\n\n${exitTable(OTHER_EXITS.client)}`,
     ),
     'errors.md': page(
-      'Errors',
-      'The body of an error is `application/problem+json`, with these codes. Over NATS the status stands in the header `Nats-Service-Error-Code`.',
+      'API errors',
+      'Errors are `application/problem+json` documents with one of these codes. Over NATS, the status is in the `Nats-Service-Error-Code` header.',
       table(
         ['Code', 'Status', 'Meaning'],
         Object.entries(PROBLEMS)
@@ -139,13 +147,32 @@ export function referencePages(operations = API) {
           .map(([name, { status, meaning }]) => [code(name), String(status), meaning]),
       ),
     ),
-    'commands.md': page('Commands', '`carillon COMMAND --help` says the same.', ...commandTexts()),
+    'commands.md': page(
+      'Commands',
+      'The same information is available from `carillon COMMAND --help`.',
+      ...commandTexts(),
+    ),
   };
 }
 
+const INDEX = [
+  ['[Commands](commands.md)', 'CLI commands and their options'],
+  ['[Exit codes](exit-codes.md)', 'exit codes of nodes and CLI commands'],
+  ['[Node settings](settings.md)', 'flags, environment variables and settings file keys'],
+  ['[Job fields](job-fields.md)', 'types and defaults'],
+  ['[Executors](executors.md)', 'the options of each executor'],
+  ['[Outcomes](outcomes.md)', 'why a scheduled time was skipped or missed'],
+  ['[Notifications](notifications.md)', 'event types, template variables, receivers and processors'],
+  ['[API operations](operations.md)', 'HTTP paths, NATS subjects and parameters'],
+  ['[API responses](answers.md)', 'response schemas'],
+  ['[API errors](errors.md)', 'error codes and HTTP statuses'],
+  ['[Metrics](metrics.md)', 'Prometheus metrics and their labels'],
+  ['[Alerts](alerts.md)', 'Prometheus alerting rules and runbooks'],
+];
+
 const EVENT = `## The event
 
-Webhooks and NATS get this JSON. The subject is \`carillon.<cluster>.events.job.<happening>\`.
+Webhooks and NATS receive this JSON; \`happening\` is the event type. The NATS subject is \`carillon.<cluster>.events.job.<happening>\`.
 
 \`\`\`json
 {
@@ -157,7 +184,7 @@ Webhooks and NATS get this JSON. The subject is \`carillon.<cluster>.events.job.
 }
 \`\`\``;
 
-/** The file keeps each of these on a line of its own. */
+/** Parses `alerts.yml`, which has each of these fields on a line of its own. */
 function alertRules() {
   const text = readFileSync(`${root}deploy/alerts.yml`, 'utf8');
   return text
@@ -169,10 +196,11 @@ function alertRules() {
 }
 
 function executorText(name, { meaning, options, payload, needs, sameAs }) {
-  if (sameAs !== undefined) return `## ${name}\n\nThe same as [${sameAs}](#${sameAs}).`;
+  if (sameAs !== undefined) return `## ${name}\n\nAn alias of [${sameAs}](#${sameAs}).`;
   const packages = needs?.map(code).join(' and ');
-  const needed = needs === undefined ? '' : ` Installed by npm, Carillon also needs the package ${packages}.`;
-  const given = payload === null ? '' : ` A payload of one run stands in place of \`${payload.option}\`.`;
+  const needed =
+    needs === undefined ? '' : ` If Carillon is installed with npm, this executor also requires ${packages}.`;
+  const given = payload === null ? '' : ` A run's payload replaces \`${payload.option}\`.`;
   return optionsText(name, `${sentence(meaning)}${needed}${given}`, options);
 }
 
@@ -180,7 +208,7 @@ function optionsText(title, text, options) {
   const rows = Object.entries(options).map(([option, { type, isNeeded, standard = 'none', meaning }]) => [
     code(option),
     type,
-    isNeeded === true ? 'needed' : standard,
+    isNeeded === true ? 'required' : standard,
     meaning,
   ]);
   const shown = rows.length === 0 ? '' : `\n\n${table(['Option', 'Type', 'Default', 'Meaning'], rows)}`;
@@ -219,7 +247,7 @@ function standardOf(standard, kind) {
   return code(typeof standard === 'string' ? standard || '""' : String(kind.write(standard)));
 }
 
-/** `dev`, `server`: `a`; `agent`: none. Without commands where one default is for all of them. */
+/** `dev`, `server`: `a`; `agent`: none. Omits the commands if they all share one default. */
 function standardsText(standards) {
   const commandsOf = new Map();
   for (const [command, standard] of Object.entries(standards)) {
@@ -235,12 +263,12 @@ function standardsText(standards) {
 function operationText({ name, does, role, http, nats, query = {}, fields, body, answer, ...row }) {
   const { isStream, isOpen, status = 200 } = row;
   const paths = http.map((route) => code(route.replace(/:(\w+)/g, '{$1}'))).join(', ');
-  const sent = body === undefined ? '' : ` Its body is ${shapeText(body.schema)}.`;
-  const given = fields === undefined ? [] : [`Its body may say:\n\n${paramTable(fields)}`];
+  const sent = body === undefined ? '' : ` The request body is ${shapeText(body.schema)}.`;
+  const given = fields === undefined ? [] : [`Body fields:\n\n${paramTable(fields)}`];
   const events = isStream ? answer.schema.anyOf : undefined;
-  const shown = events === undefined ? `${isStream ? 'events, each ' : ''}${shapeText(answer.schema)}` : 'these events';
+  const shown = events === undefined ? `${isStream ? 'a stream of ' : ''}${shapeText(answer.schema)}` : 'these events';
   return [
-    `## ${name}\n\n${does[0].toUpperCase()}${does.slice(1)}. ${paths}${nats === null ? '' : `; NATS ${code(nats)}`}.${sent} It needs ${isOpen ? 'no token' : `the role ${code(role)}`}, and answers ${status} with ${shown}.`,
+    `## ${name}\n\n${does[0].toUpperCase()}${does.slice(1)}. ${paths}${nats === null ? '' : `; NATS ${code(nats)}`}.${sent} Requires ${isOpen ? 'no token' : `the ${code(role)} role`}, and returns ${status} with ${shown}.`,
     ...(events === undefined ? [] : [eventTable(events)]),
     ...(Object.keys(query).length === 0 ? [] : [paramTable(query)]),
     ...given,
@@ -265,12 +293,12 @@ function paramTable(params) {
     Object.entries(params).map(([name, param]) => [
       code('isMap' in param && name === 'metadata' ? 'metadata[name]=value' : name),
       meaningOf(param),
-      'isMap' in param ? 'texts by name' : param.allowed,
+      'isMap' in param ? 'a map of strings' : param.allowed,
     ]),
   );
 }
 
-/** A type in words; what has a title stands in the page of answers. */
+/** Describes a type. A schema with a title is linked to the page of API responses. */
 function shapeText({ title, $ref, type, anyOf, allOf, items, enum: words, format, additionalProperties }) {
   const name = title ?? $ref?.split('/').at(-1);
   if (name !== undefined) return `[${name}](${title === undefined ? '' : 'answers.md'}#${name.toLowerCase()})`;
@@ -279,19 +307,19 @@ function shapeText({ title, $ref, type, anyOf, allOf, items, enum: words, format
     return `${shapeText(allOf[0])} with ${Object.keys(allOf[1].properties).map(code).join(', ')}`;
   if (anyOf !== undefined) return anyOf.map(shapeText).join(' or ');
   if (type === 'array') return `a list of ${shapeText(items)}`;
-  if (type === 'object') return additionalProperties === undefined ? 'an object' : 'an object by name';
+  if (type === 'object') return additionalProperties === undefined ? 'an object' : 'a map';
   if (format === 'date-time') return 'time';
   return TYPES[type] ?? 'any JSON';
 }
 
-const TYPES = { string: 'text', integer: 'whole number', number: 'number', boolean: 'true or false', null: 'null' };
+const TYPES = { string: 'string', integer: 'integer', number: 'number', boolean: 'boolean', null: 'null' };
 
 function schemaTable({ properties = {}, required = [] }) {
   return table(
     ['Field', 'Type', 'Meaning'],
     Object.entries(properties).map(([name, schema]) => [
       code(name),
-      `${shapeText(schema)}${required.includes(name) ? '' : '; may be missing'}`,
+      `${shapeText(schema)}${required.includes(name) ? '' : '; optional'}`,
       schema.description ?? '',
     ]),
   );
@@ -337,10 +365,10 @@ function commandTexts() {
     ['Option', 'Meaning'],
     shared.map(({ flags, description }) => [code(flags), description]),
   );
-  return [...nodes, `## Every client command\n\n${everywhere}`, ...texts];
+  return [...nodes, `## Common client options\n\n${everywhere}`, ...texts];
 }
 
-/** What each command takes that asks a server. */
+/** The options shared by all commands that contact a server. */
 const EVERYWHERE = new Set();
 {
   const leaves = (command) =>

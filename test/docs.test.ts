@@ -17,7 +17,7 @@ const PAGES = markdownFiles();
 const WITH_PLANS = 'docs/architecture.md';
 
 test('every example of a schedule in the manual is a schedule', () => {
-  const examples = tableBelow('docs/schedules.md', '## Forms').flatMap(([, cell = '']) => codesIn(cell));
+  const examples = tableBelow('docs/schedules.md', '## Syntax').flatMap(([, cell = '']) => codesIn(cell));
 
   assert.ok(examples.length > 0);
   for (const example of examples) assert.equal(parseSchedule(example).type, 'schedule', example);
@@ -114,6 +114,52 @@ test('every document below docs is linked from the README or from another docume
 
   const lost = PAGES.filter((path) => path.startsWith('docs/') && !linked.has(path) && !linked.has(dirname(path)));
   assert.deepEqual(lost, []);
+});
+
+/** The usual terms for Carillon's features, by the guide in which readers should find them. */
+const SEARCH_TERMS: Readonly<Record<string, readonly string[]>> = {
+  'README.md': ['at-most-once', 'at-least-once', 'high availability', 'failover', 'quorum'],
+  'docs/guarantees.md': ['at-most-once', 'at-least-once', 'exactly-once', 'split brain'],
+  'docs/jobs.md': ['backoff', 'misfire', 'retention', 'environment variable'],
+  'docs/recipes.md': ['dependency', 'DAG'],
+  'docs/schedules.md': ['cron expression', 'DST'],
+  'docs/queue.md': [
+    'enqueue',
+    'FIFO',
+    'backpressure',
+    'throttle',
+    'dead letter',
+    'rate limit',
+    'deduplication',
+    'debounce',
+  ],
+  'docs/notifications.md': ['notification', 'SLA'],
+  'docs/api.md': ['idempotency key'],
+  'docs/access.md': ['RBAC', 'authentication', 'SSO'],
+  'docs/secrets.md': ['rotation'],
+  'docs/production.md': ['high availability', 'failover', 'quorum', 'rolling upgrade', 'rollback'],
+  'docs/operations.md': ['graceful shutdown', 'clock skew', 'rotation'],
+  'docs/monitoring.md': ['monitoring', 'health check'],
+  'docs/disaster-recovery.md': ['disaster recovery'],
+  'docs/troubleshooting.md': ['quorum', 'split brain'],
+};
+
+test('the guides contain the terms that people search for', () => {
+  const missing = Object.entries(SEARCH_TERMS).flatMap(([page, terms]) => {
+    const text = read(page)
+      .replaceAll(/\]\([^)]*\)/g, ']')
+      .replaceAll(/\s+/g, ' ');
+    return terms.filter((term) => !new RegExp(`\\b${term}s?\\b`, 'i').test(text)).map((term) => `${page}: ${term}`);
+  });
+
+  assert.deepEqual(missing, []);
+});
+
+test('the index of the reference links to every reference page', () => {
+  const pages = readdirSync(join(ROOT, 'docs/reference')).filter((name) => name !== 'README.md');
+  const linked = linksOf(read('docs/reference/README.md')).filter((target) => !target.startsWith('../'));
+
+  assert.deepEqual(linked.toSorted(), pages.toSorted());
 });
 
 function markdownFiles(): string[] {

@@ -97,13 +97,13 @@ export const NODE_EXITS = {
     code: 6,
     meaning:
       'the data directory is unusable: it is locked by another process, its log is missing, or it cannot be read or written',
-    remedy: 'use the newest directory, or [replace the server](../operations.md#bringing-a-server-back)',
+    remedy: 'use the newest directory, or [replace the server](../disaster-recovery.md#replace-a-server)',
   },
   'storage-failed': {
     code: 7,
     meaning:
       "the disk failed or is full, or this server's state has diverged and will be fetched again on the next start",
-    remedy: 'free disk space, [check the disk](../operations.md#a-wrong-state), restart',
+    remedy: 'free disk space, [check the disk](../disaster-recovery.md#state-divergence), restart',
   },
 } as const satisfies Readonly<Partial<Record<ErrorCode, ExitCode>>>;
 

@@ -24,7 +24,7 @@ export const RUN_FIELDS = {
     json: 'targets',
     kind: countOr('all', 1, TARGETS_MAX),
     standard: null,
-    standardText: "the cluster's, `all`",
+    standardText: 'the cluster default, `all`; 1 for `worker` jobs',
     meaning:
       'how many of the matching nodes run the job. If `all` matches more than 5,000 nodes, the job does not run and its times are `missed: no-target`',
   }),

@@ -98,7 +98,7 @@ tests:
             exp_annotations:
               summary: 1 runs ended as failed in the last 10 minutes
               description: "Jobs failed after all their retries. `carillon run failures` lists them with exit code and last line."
-              runbook: docs/operations.md#each-morning
+              runbook: docs/operations.md#daily-checks
       - alertname: CarillonRunFailed
         eval_time: 15m
         exp_alerts: []

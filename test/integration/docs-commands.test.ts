@@ -76,9 +76,9 @@ const NOTES: Readonly<Record<string, readonly Note[]>> = {
     },
     { begins: 'carillon cluster status', skipped: 'has alternatives, no steps: cluster-servers.test.ts has each' },
   ],
-  'docs/messages.md': [
+  'docs/notifications.md': [
     {
-      begins: 'carillon message test',
+      begins: 'carillon notification test',
       before:
         'echo \'{"receivers": {"events": {"type": "nats"}}, "rules": [{"to": ["events"]}]}\' >rules.json; ' +
         'carillon dev --messages-file rules.json; until_up; carillon job put --name backup --schedule @daily --command date',
@@ -91,6 +91,12 @@ const NOTES: Readonly<Record<string, readonly Note[]>> = {
     { begins: 'npm ci && npm run package', skipped: ROOT },
     { begins: 'sudo', skipped: ROOT },
     { begins: 'export CARILLON_URL', before: 'begin_composed_cluster' },
+  ],
+  'docs/disaster-recovery.md': [
+    { begins: 'export CARILLON_TOKEN', skipped: ROOT },
+    { begins: 'sudo', skipped: ROOT },
+    { begins: 'carillon health --json', skipped: ROOT },
+    { begins: 'carillon backup show', skipped: 'needs the backup of a lost cluster' },
   ],
   'docs/secrets.md': [{ begins: 'printf %s', before: 'carillon dev; until_up' }],
   'docs/troubleshooting.md': [

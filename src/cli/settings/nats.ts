@@ -23,7 +23,7 @@ export const NATS_SETTINGS = {
     allowed: 'nats://host:port or tls://host:port, comma-separated if several; cluster nodes can use --join instead',
     help: 'URL of an external NATS; if unset, dev starts a local nats-server',
     meaning:
-      'URL of an external NATS; not needed with `join` or `nats-peers`. `tls://` requires TLS, and also works with `handshake_first`. If unset, `dev` starts a local `nats-server` on loopback with a random port and token. The URL may contain a user and password or a token, but files are safer, because other users can see command lines. See [secure by default](../production.md#closed-by-default)',
+      'URL of an external NATS; not needed with `join` or `nats-peers`. `tls://` requires TLS, and also works with `handshake_first`. If unset, `dev` starts a local `nats-server` on loopback with a random port and token. The URL may contain a user and password or a token, but files are safer, because other users can see command lines. See [secure by default](../production.md#secure-by-default)',
     read: readNatsUrl,
   },
   'nats-peers': {

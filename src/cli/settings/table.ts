@@ -121,8 +121,7 @@ export const SETTINGS = {
   'other-cluster-key-file': text('otherClusterKeyFile', 'FILE', clustered(''), {
     allowed: 'a file of at least 16 bytes, with --cluster-key-file',
     help: 'file containing a second cluster key to accept during key rotation',
-    meaning:
-      'file containing a second cluster key to accept during [key rotation](../secrets.md#change-the-cluster-key)',
+    meaning: 'file containing a second cluster key to accept during [key rotation](../secrets.md#cluster-key-rotation)',
   }),
   'api-token-file': text('apiTokenFile', 'FILE', everywhere(''), {
     allowed: 'a file of at least 16 visible ASCII characters',
@@ -173,7 +172,7 @@ export const SETTINGS = {
     allowed: '0 (no minimum) to 100000000',
     help: 'minimum free disk space for the data directory, in MiB; below it new jobs are rejected, below half of it no job starts',
     meaning:
-      'minimum free disk space for the data directory, in MiB. Below it new jobs and runs are rejected, and below half of it no job starts: see [a disk that fills up](../operations.md#a-disk-that-fills-up). Free inodes are checked too (1,024 count as 100 MiB), and a server that is down counts as full',
+      'minimum free disk space for the data directory, in MiB. Below it new jobs and runs are rejected, and below half of it no job starts: see [low disk space](../operations.md#low-disk-space). Free inodes are checked too (1,024 count as 100 MiB), and a server that is down counts as full',
     read: integer(0, 100_000_000),
   },
   ...TELEMETRY_SETTINGS,
@@ -258,7 +257,7 @@ export const SETTINGS = {
   'survive-restarts': flag('surviveRestarts', clustered('false'), {
     help: 'keep shell jobs running while this node restarts after SIGTERM or a crash',
     meaning:
-      'keep shell jobs running after SIGTERM or a crash, provided the node restarts within `restart-timeout`. See [jobs that outlive a restart](../operations.md#jobs-that-outlive-a-restart)',
+      'keep shell jobs running after SIGTERM or a crash, provided the node restarts within `restart-timeout`. See [keeping jobs running across restarts](../operations.md#keep-jobs-running-across-restarts)',
   }),
   'restart-timeout': {
     key: 'restartMs',

@@ -56,7 +56,7 @@ export const TELEMETRY_SETTINGS = {
     allowed: 'an address that begins with http:// or https://, such as http://127.0.0.1:4318',
     help: 'OpenTelemetry collector for run traces (OTLP over HTTP)',
     meaning:
-      'OpenTelemetry collector for run traces (OTLP over HTTP); use the same value on all nodes. Defaults to `OTEL_EXPORTER_OTLP_ENDPOINT`. See [traces](../operations.md#traces). `OTEL_EXPORTER_OTLP_HEADERS`, `OTEL_SERVICE_NAME`, `OTEL_RESOURCE_ATTRIBUTES` and `OTEL_SDK_DISABLED` also apply. Traces are held while the collector is unreachable; after a leader change some may be sent twice, with the same IDs',
+      'OpenTelemetry collector for run traces (OTLP over HTTP); use the same value on all nodes. Defaults to `OTEL_EXPORTER_OTLP_ENDPOINT`. See [traces](../monitoring.md#traces). `OTEL_EXPORTER_OTLP_HEADERS`, `OTEL_SERVICE_NAME`, `OTEL_RESOURCE_ATTRIBUTES` and `OTEL_SDK_DISABLED` also apply. Traces are held while the collector is unreachable; after a leader change some may be sent twice, with the same IDs',
     read: readWebAddress,
     alias: 'OTEL_EXPORTER_OTLP_ENDPOINT',
   },
