@@ -6,10 +6,7 @@ interface Alarm {
   readonly atMs: number;
 }
 
-/**
- * Most waits end within milliseconds but leave heap entries for minutes. The heap is rebuilt once it exceeds twice the
- * live keys plus this.
- */
+/** Short waits leave stale heap entries. The heap is rebuilt once it exceeds twice the live keys plus this. */
 const STALE_MAX = 1_000;
 
 export class Alarms {

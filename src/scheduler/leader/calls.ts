@@ -187,10 +187,7 @@ class JobTurns {
   }
 }
 
-/**
- * Returns the job that an intent changes. Manual runs change nothing and may be concurrent, but a backfill changes the
- * fire history.
- */
+/** Returns the job that an intent changes. A manual run changes nothing, but a backfill changes the fire history. */
 function changedJob(intent: Intent): string | null {
   if (intent.type === 'put-job') return intent.job.name;
   if (intent.type === 'run-job') return intent.scheduledAtMs === undefined ? null : intent.name;

@@ -1,7 +1,4 @@
-/**
- * Plans the next links of a job's cursor chain. Only the leader evaluates schedules; `apply` receives the results in
- * commands.
- */
+/** Plans the next links of a job's cursor chain on the leader. `apply` never evaluates schedules itself. */
 import {
   CATCH_UP_WINDOW_MS,
   decidedUntilMs,

@@ -57,10 +57,7 @@ export class ClusterTime {
     for (const node of this.#heard.keys()) if (!this.#others.has(node)) this.#heard.delete(node);
   }
 
-  /**
-   * Resets on a leadership change, so that samples from an earlier term, when a clock may have been wrong, are not
-   * reused.
-   */
+  /** Resets on a leadership change: a clock that was wrong in an earlier term must not count. */
   restart(): void {
     this.#heard.clear();
     this.#unknownSinceMs = null;
@@ -95,10 +92,7 @@ export class ClusterTime {
     return Math.abs(ownMs - agreedMs) <= AGREE_MS ? ownMs : agreedMs;
   }
 
-  /**
-   * Returns the timestamp for a command. It never precedes logged time, so a leader that is behind waits instead of
-   * going back.
-   */
+  /** Returns a command's timestamp. It never precedes logged time, so a leader that is behind waits. */
   stampMs(loggedMs: number): number {
     return Math.max(this.now(), loggedMs);
   }

@@ -52,10 +52,7 @@ export class Courier {
   readonly #news = new Map<string, readonly Undelivered[] | null>();
   /** Keys with a proposed result. Their rows remain until it is applied. */
   readonly #settled = new Set<string>();
-  /**
-   * Runs whose `started` notification is in flight, with the keys held back behind it so that no end arrives before its
-   * start.
-   */
+  /** Runs whose `started` notification is in flight, with the keys held back so that no end overtakes it. */
   readonly #starting = new Map<string, Set<string>>();
   #isReading = false;
   #isSettling = false;

@@ -24,10 +24,7 @@ export interface FiringOptions {
   readonly schedules: Schedules;
   readonly picture: Picture;
   readonly random: Random;
-  /**
-   * Whether this server has led long enough to know which nodes are alive. No run is missed for lack of a slot before
-   * then.
-   */
+  /** Whether this leader has had time to learn which nodes are alive. No backlogged time is missed before then. */
   readonly isSettled: () => boolean;
 }
 

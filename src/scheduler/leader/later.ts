@@ -14,10 +14,7 @@ import type { Leader } from './leader.ts';
 
 const AHEAD_MS = 5_000;
 const PAGE_ROWS = 1_000;
-/**
- * Backpressure: delayed runs are not released while this share of `pendingRunsMax` is waiting, so that other runs are
- * not refused.
- */
+/** Backpressure: no delayed run is released while this share of `pendingRunsMax` is waiting. */
 const WAITING_SHARE = 0.5;
 const FIRST = 'later/';
 

@@ -56,9 +56,6 @@ export interface Dispatching<Word> {
   take(word: Word): void;
   /** Called after each sweep. `isFirst`: the cache has just been loaded. */
   review(isFirst: boolean): void;
-  /**
-   * This server is shutting down, no node takes work and no other server can lead, so due jobs are left to the next
-   * leader.
-   */
+  /** This server is stopping and no node takes work or can lead, so due jobs are left to the next leader. */
   readonly isLeftToNext: boolean;
 }

@@ -1,7 +1,4 @@
-/**
- * Renders a notification from its row. The text is built here and not in `apply`, since rows must not depend on the
- * build.
- */
+/** Renders a notification from its row. `apply` must not do this, since rows must not depend on the build. */
 import { roundDuration, shortDuration } from '../../jobs/field-kinds.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { type Lacking, lackWords, missWords, waitWords } from '../../jobs/lack-words.ts';

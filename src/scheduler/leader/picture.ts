@@ -27,10 +27,7 @@ export class Picture {
    * Jobs by next scheduled time. Only the start of the on-disk due index is held, since there may be a million jobs.
    */
   readonly due = new Alarms();
-  /**
-   * Due jobs that are paused or in their jitter, by when to decide them. Skips are batched, or they would cost as much
-   * as runs.
-   */
+  /** Due jobs that are paused or in their jitter, by when to decide them. Batching makes skips cheaper than runs. */
   readonly paused = new Alarms();
   readonly waiting = new Waiting();
   readonly roster = new Roster();
@@ -173,10 +170,7 @@ export class Picture {
     for (const { run, ordinal } of items) this.reservations.release(keys.wait(run, ordinal));
   }
 
-  /**
-   * Re-examines paused jobs after a pause may have changed. They are processed a few per turn, since there may be a
-   * million.
-   */
+  /** Re-examines paused jobs after a pause may have changed: a few per turn, since there may be a million. */
   #decidePaused(result: Result): void {
     const { paused } = this;
     if (result.type === 'pauses') paused.ring();

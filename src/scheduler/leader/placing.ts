@@ -260,10 +260,7 @@ export class Placing {
     return holdOf(state, run, known) !== null;
   }
 
-  /**
-   * Reserves units for a run, so that later runs needing fewer cannot starve it. Only if units are all it lacks, or
-   * they would sit idle.
-   */
+  /** Reserves units for a run that lacks nothing else, so that later runs needing fewer cannot starve it. */
   #keepUnits(wait: WaitRow, units: Units | null, search: Search): void {
     const { roster } = this.#options.picture;
     if (units === null || limitTooSmall(search.limits, units) !== undefined) return;

@@ -1,7 +1,4 @@
-/**
- * Slots reserved by proposals that are not yet applied, keyed by job uid, wait key or request scope. A reserved key is
- * not proposed again.
- */
+/** Slots reserved by in-flight proposals, by job uid, wait key or request scope. A key is not proposed twice. */
 import type { Target } from '../state/command.ts';
 import type { Roster } from './roster.ts';
 

@@ -24,10 +24,7 @@ import { isAtLevel } from '../state/feature-level.ts';
 import type { NodeRow } from '../state/rows.ts';
 import type { State } from '../state/state.ts';
 
-/**
- * Implements `PlacementNode` directly: with thousands of nodes, building views for each run would cost more than the
- * placement.
- */
+/** Implements `PlacementNode` directly: building a view of every node for each run would be too slow. */
 class Place implements PlacementNode {
   readonly row: NodeRow;
   readonly tags: Tags;
@@ -163,10 +160,7 @@ export class Roster {
     for (const place of this.#places.values()) place.orphans.delete(execution);
   }
 
-  /**
-   * Bounds the orphans by the number of executions that the node reports, since an orphan's order may never have
-   * arrived.
-   */
+  /** Bounds the orphans by the node's reported execution count, since an order may never have arrived. */
   hearHeld(node: string, boot: number, held: number): void {
     const place = this.#places.get(node);
     if (place?.row.boot !== boot) return;
@@ -236,10 +230,7 @@ export class Roster {
       .sort();
   }
 
-  /**
-   * Counts matching nodes by why they cannot take the job. Pass `saysExecutor: false` unless all servers support
-   * `incapable`.
-   */
+  /** Counts matching nodes by why they cannot take the job. Pass false unless all servers support `incapable`. */
   lackFor(job: JobOfRun, saysExecutor = true): Lack {
     const tags = parseTags(job.tags);
     const conditions = tags.type === 'tags' ? tags.conditions : {};

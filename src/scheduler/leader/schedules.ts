@@ -1,7 +1,4 @@
-/**
- * Compiles jobs' stored schedule settings, and creates them for jobs being saved. No other module interprets those
- * settings.
- */
+/** Creates and compiles jobs' stored schedule settings. No other module interprets them. */
 
 import { isSameJson } from '../../base/same-json.ts';
 import { type Calendar, readCalendar } from '../../jobs/calendar.ts';

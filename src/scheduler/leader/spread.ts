@@ -30,10 +30,7 @@ export class Spread {
     return this.#targets(run) > 1;
   }
 
-  /**
-   * Returns a predicate for nodes used by the run's other targets, or null while another target's assignment is in
-   * flight.
-   */
+  /** Returns a test for nodes used by the run's other targets, or null while one is being assigned. */
   taken(run: string, ordinal: number, nowMs: number): ((node: string) => boolean) | null {
     if (!this.hasSeveral(run)) return () => false;
     for (const [other, { untilMs }] of this.#known) if (untilMs <= nowMs) this.#known.delete(other);

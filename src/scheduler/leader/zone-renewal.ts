@@ -55,10 +55,7 @@ export class ZoneRenewal {
   #isAtWork = false;
   /** False if only calendars have changed. */
   #hasNewZones = false;
-  /**
-   * The calendar change number when the scan started. Undefined if there is none, or if some jobs could not be
-   * replanned.
-   */
+  /** The calendar change number at the start of the scan; undefined if none, or if a job was not replanned. */
   #calendars: number | undefined;
   #moved = 0;
   /** An example for the log line. */
@@ -192,10 +189,7 @@ export class ZoneRenewal {
   }
 }
 
-/**
- * Reads a page of jobs that depend on time zone data or calendars, with their status rows. Range scans keep them out of
- * the row cache.
- */
+/** Reads a page of jobs that depend on time zones or calendars. Range scans keep them out of the row cache. */
 function readPage(
   state: State,
   schedules: Schedules,

@@ -39,10 +39,7 @@ import { tellEnd, tellMiss } from './tell.ts';
 import { decideTrigger, recordTrigger } from './triggers.ts';
 import { dropVersions } from './versions.ts';
 
-/**
- * `concurrency: replace` cancels at most this many runs per entry, since manual runs are unbounded. The new run waits
- * for the rest.
- */
+/** Maximum runs that `concurrency: replace` cancels per entry. The new run waits for any others to end. */
 const REPLACED_MAX = 100;
 const UNKNOWN = { outcome: 'missed', reason: RESTORED } as const;
 const COUNTED_ELSEWHERE: ReadonlySet<ExecutionOutcome | 'left-out'> = new Set(['succeeded', 'cancelled', 'left-out']);
@@ -103,10 +100,7 @@ export function endRun(applying: Applying, before: RunRow, end: RunState, reason
   removeJob(applying, job);
 }
 
-/**
- * Starts the next run of a serial queue. A run queued before a restore may have run in the old cluster, so it is
- * treated as an overdue delayed run.
- */
+/** Starts a serial queue's next run. One queued before a restore may have run already, so it counts as overdue. */
 export function takeTurn(applying: Applying, job: JobRow, next: RunRow): void {
   const { state, loggedMs } = applying;
   const { restored } = state.meta;
@@ -155,10 +149,7 @@ function startChildren(
   return children.slice(started);
 }
 
-/**
- * Starts children that earlier entries deferred. If the parent ended before a restore, they may have run already and
- * are recorded as missed.
- */
+/** Starts deferred children. If the parent ended before a restore they may have run, and are recorded as missed. */
 export function startChildrenLeft(applying: Applying): void {
   const restoredMs = applying.state.meta.restored?.untilMs ?? 0;
   workOffTriggers(applying, ({ ended, children }) => startChildren(applying, ended, children, ended.atMs < restoredMs));
@@ -197,10 +188,7 @@ function startChild(applying: Applying, child: JobRow, ended: Arrival, isRestore
   }
 }
 
-/**
- * Whether a due run is skipped because of the job's active runs. Backfills never cause a skip: the due run waits for
- * them.
- */
+/** Whether a due run is skipped because of active runs. Backfills cause no skip: the due run waits for them. */
 export function isInTheWay(state: State, { uid, job }: JobRow, { openRuns, backfills, queued }: StatusRow): boolean {
   if (standsInLine(job)) return isAnyDueInLine(state, uid);
   if (job.concurrency === 'queue') return queued !== null;
@@ -214,10 +202,7 @@ export function isForbidden(state: State, row: JobRow): boolean {
   return isInTheWay(state, row, statusRow(state, row.uid)) || isEventWaiting(state, row.uid);
 }
 
-/**
- * Cancels the active runs of a `concurrency: replace` job. Returns true if the new run must wait for active runs to
- * end.
- */
+/** Cancels active runs under `concurrency: replace`. Returns true if the new run must wait for runs to end. */
 export function makeWay(applying: Applying, { uid, job }: JobRow): boolean {
   const { state } = applying;
   if (job.concurrency === 'replace') {

@@ -110,10 +110,7 @@ function isHeldNow({ state, loggedMs }: Applying, run: string): boolean {
   return holdOf(state, run, pausesNow(state, uid, loggedMs)) !== null;
 }
 
-/**
- * Whether the node may still take its target. A retry waits until the cluster forgets the node, unless other runs are
- * queued behind this one.
- */
+/** Whether the node may still take its target. A retry waits for an absent node unless other runs are queued. */
 function isNodeThere(state: State, waiting: WaitRow): boolean {
   const last = lastAttempt(state, waiting);
   const node = last && state.get<NodeRow>(keys.node(last.node));

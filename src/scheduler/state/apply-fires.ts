@@ -1,7 +1,4 @@
-/**
- * Applies one link of a job's cursor chain. A link must continue the committed cursor, so no scheduled time is lost or
- * duplicated.
- */
+/** Applies a link of a job's cursor chain. It must continue the cursor, so no scheduled time is lost or repeated. */
 
 import type { FireReason } from '../../jobs/fire.ts';
 import { partsOfRun } from '../../jobs/ids.ts';

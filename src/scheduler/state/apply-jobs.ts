@@ -1,7 +1,4 @@
-/**
- * Creates, updates, toggles and deletes jobs. An update closes the old generation's cursor chain before it opens the
- * next.
- */
+/** Creates, updates, toggles and deletes jobs. An update closes the job's generation and opens the next. */
 import { noSuch } from '../../base/errors.ts';
 import { isSameJson } from '../../base/same-json.ts';
 import { uidOf } from '../../jobs/ids.ts';

@@ -46,10 +46,7 @@ export function noteStart({ state, loggedMs }: Applying, { limits }: Job, attemp
     setLimits(state, withStarted(state.limits, limits, loggedMs, attempts));
 }
 
-/**
- * Acquires units for a run starting on `nodes` nodes. The run's row stores them, since the job may change before they
- * are released.
- */
+/** Acquires units for a run on `nodes` nodes. The run's row stores them, since the job may change meanwhile. */
 export function takeUnits(applying: Applying, job: Job, nodes: number): { readonly holds?: Units } {
   const { state } = applying;
   const { limits } = job;

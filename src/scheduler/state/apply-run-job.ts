@@ -155,10 +155,7 @@ export function runOnCreate(applying: Applying, row: JobRow, asked: Pick<Asked, 
   makeRun(applying, row, asked, { terms, beginsMs: applying.loggedMs + (terms.delayMs ?? 0) });
 }
 
-/**
- * Applies the job's defaults. Its default key is escaped like a caller's key, so that it never equals a key of `run
- * again`.
- */
+/** Applies the job's defaults. Its key is escaped like a caller's, so that it never equals a key of `run again`. */
 function termsOfJob({ state }: Applying, job: Job, given?: RunTerms): RunTerms {
   const key = isAtLevel(state, 10) ? storedKey(job.key) : job.key;
   return termsFor(key === job.key ? job : { ...job, key }, given);

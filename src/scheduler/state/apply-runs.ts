@@ -228,10 +228,7 @@ function isHeld({ state, loggedMs }: Applying, run: string): boolean {
   return isAtLevel(state, 9) && holdOf(state, run, pausesNow(state, partsOfRun(run)[0], loggedMs)) !== null;
 }
 
-/**
- * Returns the wait row. If there is none, or the job is being purged, emits `wait-ended` so that the leader drops the
- * wait.
- */
+/** Returns the wait row. If it or its job is gone, emits `wait-ended` so that the leader drops the wait. */
 export function knownWait(applying: Applying, run: string, ordinal: number | null): WaitRow | undefined {
   const { state, events } = applying;
   const isJobKnown = jobRow(state, partsOfRun(run)[0]) !== undefined;
@@ -313,10 +310,7 @@ export function endWait(applying: Applying, run: string, ordinal: number | null)
   events.push({ type: 'wait-ended', run, ordinal });
 }
 
-/**
- * Returns the targets' nodes, or null if there are none or any has changed session or been drained since the leader
- * chose it.
- */
+/** Returns the targets' nodes, or null if there are none or any has since changed session or been drained. */
 function openNodes(state: State, targets: readonly Target[]): readonly NodeRow[] | null {
   const nodes: NodeRow[] = [];
   for (const { node, session } of targets) {

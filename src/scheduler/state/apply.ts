@@ -171,10 +171,7 @@ function applyRequest(applying: Applying, command: ClientCommand): Applied {
   }
 }
 
-/**
- * Applies a command proposed by the leader itself. For each skipped item, an event makes the leader drop it until the
- * quarantine ends.
- */
+/** Applies one of the leader's own commands. Events make it drop skipped items until their quarantine ends. */
 function applyInternal(applying: Applying, command: Exclude<Command, ClientCommand>): void {
   const { state, loggedMs, events } = applying;
   switch (command.type) {

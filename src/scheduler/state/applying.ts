@@ -107,7 +107,7 @@ export function refused(code: Refusal['code'], message: string): Applied {
   return { result: refusal, answer: refusal };
 }
 
-/** Returns undefined if the job was deleted. */
+/** Returns the job with the run's overrides, which also apply to retries; undefined if the job was deleted. */
 export function jobOfRun(state: State, run: string): JobOfRun | undefined {
   const [uid] = partsOfRun(run);
   const job = jobRow(state, uid)?.job;

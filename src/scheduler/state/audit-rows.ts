@@ -1,12 +1,9 @@
-/** Row types of the audit log. */
+/** Row types of the audit log and of job versions. */
 import type { Signed } from '../../jobs/caller.ts';
 import type { Json } from '../../jobs/field-kinds.ts';
 import type { ShortJob } from '../../jobs/job.ts';
 
-/**
- * Maximum rows per list; `keepAuditMs` may drop them sooner. The lists are separate so that frequent runs cannot push
- * out changes.
- */
+/** Maximum rows per list. The lists are separate so that frequent runs cannot push out changes. */
 export const AUDIT_MAX = { change: 100_000, run: 200_000, refusal: 50_000 } as const;
 
 export type AuditList = keyof typeof AUDIT_MAX;

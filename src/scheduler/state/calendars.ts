@@ -15,10 +15,7 @@ const EARLIER_MAX = 10;
 
 type Source = Pick<RowSource, 'get'>;
 
-/**
- * Returns the version number for a calendar change: its logged time or slightly later. Unique even if a calendar is
- * deleted and recreated immediately.
- */
+/** Returns a version number for a calendar change: its logged time, or slightly later to keep it unique. */
 export function nextChange(
   { calendarsChanged = 0 }: Pick<MetaRow, 'calendarsChanged'>,
   loggedMs: number,

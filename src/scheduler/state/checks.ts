@@ -11,10 +11,7 @@ import type { Check, CheckRow } from './message-rows.ts';
 import { keys } from './row-keys.ts';
 import type { State } from './state.ts';
 
-/**
- * Deadlines closer together than this fraction of their duration are merged, so a job that fails every second has few
- * checks.
- */
+/** Deadlines closer than this fraction of their duration are merged, so a frequent job has few checks. */
 const NEAR_SHARE = 1 / 100;
 
 export function addCheck(state: State, uid: string, check: Check): void {

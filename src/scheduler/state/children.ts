@@ -48,10 +48,7 @@ export function leaveChildren({ state }: Applying, name: string, children: reado
 /** Maximum number of ancestors that a put examines. Since feature level 9. */
 const ABOVE_MAX = 1_000;
 
-/**
- * Returns an error message if the job's parents would form a cycle. Works by name, because a new job may already have
- * orphaned children.
- */
+/** Returns an error message if the parents form a cycle. Works by name, since a new job may adopt orphans. */
 export function ringAbove(state: State, job: Job): string | undefined {
   const isBounded = isAtLevel(state, 9);
   /** Maps each ancestor to the child through which it was found. */

@@ -268,10 +268,7 @@ export type Command =
     }
   /** Removes long-absent agents and removed servers from the registry. */
   | { readonly type: 'forget-nodes'; readonly nowMs: number; readonly nodes: readonly Target[] }
-  /**
-   * Every server supports `level`, and `version` is one build that does. `sinceMs` is the logged time when the leader
-   * took office.
-   */
+  /** All servers support `level`, as does `version`. `sinceMs` is the logged time when the leader took office. */
   | {
       readonly type: 'raise-level';
       readonly nowMs: number;
@@ -285,10 +282,7 @@ export type Command =
    * The subscriptions of the leader's notification rules. This command and the next two exist since feature level 7.
    */
   | { readonly type: 'note-wishes'; readonly nowMs: number; readonly wishes: readonly Wish[] }
-  /**
-   * Delivery results by notification key. `undelivered` lists the channels that failed, or is null if the result is
-   * unknown.
-   */
+  /** Delivery results by notification key. `undelivered` lists the failed channels, or is null if unknown. */
   | {
       readonly type: 'settle-messages';
       readonly nowMs: number;

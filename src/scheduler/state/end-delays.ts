@@ -15,10 +15,7 @@ import { NEVER_MS, type RunRow } from './rows.ts';
 import { endTime, isKey } from './run-keys.ts';
 import { enterLine } from './run-lines.ts';
 
-/**
- * A blocked run is rechecked after this delay or a tenth of its age, whichever is longer, since each check costs an
- * entry.
- */
+/** A blocked run is rechecked after the longer of this and a tenth of its age, since each check costs an entry. */
 const AGAIN_MS = 1_000;
 const AGAIN_SHARE = 0.1;
 

@@ -32,10 +32,7 @@ export function checkLevel(level: ClusterLevel, knownLevel: number): void {
   throw new CodedError('newer-directory', `this build of carillon is too old: ${neededBuild(level, knownLevel)}`);
 }
 
-/**
- * Explains which build to install. It gives the level too, because two builds of one version may support different
- * levels.
- */
+/** Explains which build to install. Includes the level, since builds of one version may support different levels. */
 export function neededBuild({ featureLevel, featureVersion }: ClusterLevel, knownLevel: number): string {
   const version = featureVersion === undefined ? 'a newer version' : `version ${featureVersion} or a newer one`;
   const known = `this build knows level ${knownLevel}`;

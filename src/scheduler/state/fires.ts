@@ -21,10 +21,7 @@ export interface NewFire {
   readonly isTrigger?: true;
 }
 
-/**
- * Maximum rows per job. A job that overruns alternates between `ran` and `skipped: overlap`, and needs a row for every
- * time.
- */
+/** Maximum rows per job. An overrunning job alternates between `ran` and `skipped`, and needs a row for each time. */
 const ROWS_MAX = 20_000;
 /** Maximum rows that each new fire drops for exceeding `keep-fires` or `ROWS_MAX`. */
 const EXPIRED_ROWS_PER_FIRE = 2;

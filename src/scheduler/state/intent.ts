@@ -17,10 +17,7 @@ import type { ClusterSettings } from './settings.ts';
 import type { ExecutionView, JobView, RunView } from './views.ts';
 
 export interface Expecting {
-  /**
-   * Refuse the change unless the job still has this `modifiedIndex`; null requires that the job does not exist. Since
-   * feature level 7.
-   */
+  /** Require this `modifiedIndex`; null requires that the job does not exist. Since feature level 7. */
   readonly expectedIndex?: number | null;
 }
 
@@ -117,10 +114,7 @@ export interface RequestKey extends Signed {
   /** Hash of the operation, job and request id. It is the same for all clients and servers. */
   readonly scope: string;
   readonly bodyHash: string;
-  /**
-   * Random, and shared by a server's copies of the request. A client's retry gets a new one, so that a refusal is not
-   * repeated.
-   */
+  /** Random, and shared by a server's copies of the request. A client's retry gets a new id and a new decision. */
   readonly callId: string;
   /** See `Submission`. */
   readonly again?: string;

@@ -23,10 +23,7 @@ export interface Cell {
   queue: Ring<Cell> | null;
 }
 
-/**
- * Capacity for rows that a job's next fire or a run's end will read: enough for 10,000 concurrent jobs, at about 600
- * bytes per row.
- */
+/** Capacity for rows that the next fire or finish reads: enough for 10,000 running jobs, at about 600 bytes each. */
 const LIVE_MAX = 60_000;
 /** Capacity for all other rows. */
 const OTHERS_MAX = 10_000;

@@ -20,10 +20,7 @@ export interface Beside {
   readonly leftOut: LeftOut;
 }
 
-/**
- * Maximum attempts of active runs examined below feature level 9. Beyond that the time is skipped, since the scan
- * blocks every server.
- */
+/** Maximum attempts examined below feature level 9, to bound the entry. Beyond that the time is skipped. */
 const ATTEMPTS_MAX = 20_000;
 const NAMES_MAX = 20;
 

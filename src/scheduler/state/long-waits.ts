@@ -50,10 +50,7 @@ export function longWaits(state: State, { id, state: runState, targets, openTarg
   return [];
 }
 
-/**
- * Yields active runs, newest first, up to `ROWS_MAX` rows. A dangling link (`linkedRun`) ends the list, as the leader
- * also reads it outside `apply`.
- */
+/** Yields active runs, newest first, up to `ROWS_MAX` rows. Stops at a dangling link, as the leader calls it too. */
 export function* openRuns(state: State, uid: string): Iterable<RunRow> {
   let key = statusRow(state, uid).openHead;
   for (let looks = 0; key !== null && looks < ROWS_MAX; ) {

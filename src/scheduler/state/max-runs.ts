@@ -1,7 +1,4 @@
-/**
- * `max_runs` ends a schedule after a number of runs. Every scheduled time that created a run counts, whatever its
- * outcome.
- */
+/** `max_runs` ends a schedule after a number of runs. Every scheduled run counts, whatever its outcome. */
 import type { Job } from '../../jobs/job.ts';
 import { type Applying, moveDue, patchStatus, statusRow } from './applying.ts';
 import type { JobRow } from './rows.ts';

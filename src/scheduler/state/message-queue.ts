@@ -20,10 +20,7 @@ const UNTRIED_PAUSE_MS = 5_000;
 const TRIED_FOR_MS = 24 * PAUSE_MS_MAX;
 export const UNDELIVERED_KEPT_MS = 7 * TRIED_FOR_MS;
 const UNDELIVERED_MAX = 1_000;
-/**
- * Queue length at which each kind is dropped. The last slots are reserved for new notifications, so a hanging channel
- * cannot block others.
- */
+/** Queue length at which each kind is dropped. New events go last, so a hanging channel cannot block others. */
 const DUE_MAX = { retry: 10_000, output: 15_000, news: 20_000 };
 /** Maximum old undelivered rows dropped per new one. */
 const DROPPED_MAX = 3;

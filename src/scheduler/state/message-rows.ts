@@ -1,7 +1,4 @@
-/**
- * Row types for notifications and output processing. The rows are self-contained, since the run or job may be deleted
- * before delivery.
- */
+/** Rows for notifications and output processing. They are self-contained, since the run or job may be deleted. */
 import type { ExecutionOutcome } from '../../jobs/execution.ts';
 import type { Happening } from '../../jobs/happening.ts';
 import type { Tags } from '../../jobs/placement.ts';

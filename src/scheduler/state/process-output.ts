@@ -1,7 +1,4 @@
-/**
- * Queues each execution's output for its job's processors, like a notification. Jobs saved below feature level 7 are
- * excluded.
- */
+/** Queues an execution's output for its job's processors, in the same queue as notifications. */
 import type { Applying } from './applying.ts';
 import { putMessage } from './message-queue.ts';
 import type { Output } from './message-rows.ts';

@@ -84,10 +84,7 @@ function tellSlow(applying: Applying, id: string, limitMs: number): void {
   tell(applying, row, { happening: 'slow', nominalMs: run.scheduledAtMs, run: toldRun(state, run), limitMs });
 }
 
-/**
- * Sends the notification for a due check. If several of one kind are due together, as after an outage, the caller
- * passes the last.
- */
+/** Sends the notification for a due check. Of several due checks of one kind, the caller passes the last. */
 function tellCheck(applying: Applying, row: JobRow, { what, nominalMs, atMs }: Check): void {
   const { mustStartWithinMs, mustSucceedBy } = row.job;
   if (what === 'summary') return sumUp(applying, row);

@@ -1,7 +1,4 @@
-/**
- * Flags for features enabled by the feature level at which a job or run was saved. Older rows keep their original
- * meaning.
- */
+/** Flags for features that depend on the level at which a job or run was saved, so old rows keep their meaning. */
 import type { Job } from '../../jobs/job.ts';
 import { mentionsSecrets } from '../../jobs/secrets/references.ts';
 import { isAtLevel } from './feature-level.ts';

@@ -169,10 +169,7 @@ export function finishedRun(
   return { run: runView(run), executions, job: job === undefined ? null : jobView(source, job) };
 }
 
-/**
- * Yields a job's ended runs numbered below `before`, newest first, then its older retained failures. Numbers may have
- * gaps.
- */
+/** Yields ended runs numbered below `before`, newest first, then older failures. Numbers may have gaps. */
 export function* keptRuns(
   source: Pick<RowSource, 'get'>,
   uid: string,
@@ -189,10 +186,7 @@ export function* keptRuns(
   }
 }
 
-/**
- * Returns the times after which all ended runs, and all failed runs, are still retained. Null means since the job was
- * created.
- */
+/** Returns the times after which all ended runs, and all failed runs, are retained; null if none was dropped. */
 export function historyOf(
   source: Pick<RowSource, 'get'>,
   uid: string,

@@ -44,10 +44,7 @@ export type RecordChange = {
 }[RecordKind] & {
   /** Refused if there is a record of this name. */
   readonly isNew?: true;
-  /**
-   * For key rotation: the previous ciphertext. The change is skipped if the secret no longer has it, and keeps the
-   * secret's author.
-   */
+  /** For key rotation: the old ciphertext. The change is skipped if it differs, and keeps the secret's author. */
   readonly instead?: string;
 };
 

@@ -1,7 +1,4 @@
-/**
- * Records: named cluster-wide objects (tokens, secrets and calendars). To add a kind, extend `Records` and
- * `RECORDS_MAX`.
- */
+/** Records: named tokens, secrets and calendars. To add a kind, extend `Records` and `RECORDS_MAX`. */
 import { noSuch } from '../../base/errors.ts';
 import { isSameJson } from '../../base/same-json.ts';
 import { RECORD_NAME, RECORD_NAME_PATTERN } from '../../jobs/letters.ts';

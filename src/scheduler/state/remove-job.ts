@@ -72,10 +72,7 @@ export function purge(applying: Applying, uid: string): void {
 
 const ROWS_OF_DELAYED = 4;
 
-/**
- * Performs one purge step, or returns null when done. `removed` estimates the rows, since a run may have a thousand
- * targets.
- */
+/** Performs one purge step, or returns null when done. `removed` estimates the number of rows. */
 function purgeOne(applying: Applying, uid: string, row: PurgeRow): { rest: PurgeRow; removed: number } | null {
   const { state } = applying;
   if (row.openHead !== null) {

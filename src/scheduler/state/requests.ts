@@ -30,10 +30,7 @@ import type { JobRow, RunRow } from './rows.ts';
 import type { State } from './state.ts';
 
 export const ANSWER_KEPT_MS = 600_000;
-/**
- * Maximum expired responses dropped per entry. Below feature level 7, rows left over after a burst would still answer a
- * reused id.
- */
+/** Maximum expired responses dropped per entry. Below feature level 7, leftovers still answer a reused id. */
 const DROPPED_PER_ENTRY = 100;
 const DROPPED_BELOW_LEVEL_6 = 4;
 /** A response may expire this much early, so that the rows of short runs need not be appended again. */
@@ -109,10 +106,7 @@ export function repeatedAnswer(state: State, request: RequestKey, sinceMs = kept
   return rebuild(state, row, request);
 }
 
-/**
- * Whether the request asks to repeat its unsuccessful run. It specifies the run, so a duplicate request repeats it only
- * once.
- */
+/** Whether the request asks to repeat its unsuccessful run. The run id in it makes duplicates harmless. */
 function isWantedAgain(state: State, { again }: RequestKey, { answer }: RequestRow): boolean {
   if (answer.type !== 'run' || answer.run !== again || !isAtLevel(state, 9)) return false;
   const run = state.get<RunRow>(keys.run(...partsOfRun(answer.run)));

@@ -1,4 +1,4 @@
-/** The meta row's record of a restore. */
+/** The steps of a restore, and its record in the meta row. */
 
 import type { WrittenRow } from './feature-level.ts';
 

@@ -1,7 +1,4 @@
-/**
- * Backpressure: requested runs are refused at this share of `pendingRunsMax`. The rest is reserved for scheduled runs,
- * which have no caller to refuse.
- */
+/** Backpressure: requested runs are refused at this share of `pendingRunsMax`; the rest is for scheduled runs. */
 import { isAtLevel } from './feature-level.ts';
 import type { Refusal } from './intent.ts';
 import { LATER_MAX } from './later.ts';

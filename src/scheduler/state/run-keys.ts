@@ -1,7 +1,4 @@
-/**
- * Deduplication keys: a job has at most one active run per key. A caller can keep a key reserved beyond the end of its
- * run.
- */
+/** Deduplication keys: a job has at most one active run per key. A key can stay reserved after its run ends. */
 import { hashKey, partsOfRun } from '../../jobs/ids.ts';
 import { isFinished } from '../../jobs/run.ts';
 import type { Applying } from './applying.ts';

@@ -14,10 +14,7 @@ import { keys } from './row-keys.ts';
 import type { RunRow } from './rows.ts';
 import type { State } from './state.ts';
 
-/**
- * When the head is stuck, at least this many runs behind it are examined, and more while the entry's total is below the
- * maximum.
- */
+/** Runs examined behind a stuck head: the minimum per queue, and the total at which an entry examines no more. */
 const LOOKED_AT_MIN = 20;
 const LOOKED_AT_MAX = 1_000;
 
@@ -50,10 +47,7 @@ export function enterLine(state: State, { id, line }: RunRow): boolean {
   return false;
 }
 
-/**
- * Removes an ended run from its queue. Returns the run that gets the turn, or undefined if none is waiting or this run
- * did not have it.
- */
+/** Removes an ended run from its queue. If it had the turn, returns the next run, if any. */
 export function leaveLine(state: State, { id, line }: RunRow): RunRow | undefined {
   if (line === undefined) return undefined;
   const [uid, own] = partsOfRun(id);

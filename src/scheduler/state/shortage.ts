@@ -1,7 +1,4 @@
-/**
- * Low disk space on the servers, as recorded by the leader so that all servers decide alike. `spare-room.ts` has the
- * consequences.
- */
+/** Low disk space on the servers, recorded in the state so that all decide alike. See `spare-room.ts`. */
 import { roomText } from '../../store/shortage.ts';
 
 export interface ClusterShortage {

@@ -11,10 +11,7 @@ import { type Applying, jobOfRun, runRow, statusRow } from './applying.ts';
 import { isAtLevel } from './feature-level.ts';
 import { type JobRow, NEVER_MS, type RunRow, type WaitRow } from './rows.ts';
 
-/**
- * A wait becomes long after this time (`long-waits.ts`) and is notified. Below feature level 9 the run was missed
- * instead.
- */
+/** A wait is long after this time (`long-waits.ts`) and is notified. Below feature level 9 the run is missed. */
 export const LONG_WAIT_MS = 600_000;
 /** Deadline for `catch_up: all` runs below feature level 9. */
 const CAUGHT_UP_START_WITHIN_MS = 86_400_000;
@@ -65,6 +62,7 @@ function startWithinMs({ startWithinMs }: Pick<Job, 'startWithinMs'>): number {
 /** Time allowed for a node's upgrade or reboot. */
 export const RESTART_MS = 120_000;
 
+/** Returns a wait's deadline, with an earlier recheck if its node may never return. */
 export function lookUntil(
   applying: Applying,
   wait: Pick<WaitRow, 'run' | 'ordinal'>,

@@ -192,10 +192,7 @@ export class State {
     this.encode();
   }
 
-  /**
-   * The final flush at shutdown. Its meta row also covers any flush in progress, so it waits for that flush and fails
-   * if an earlier one failed.
-   */
+  /** The final flush at shutdown. Its meta row covers earlier flushes, so it waits for them and fails if one did. */
   flushLast(done: (error: Error | null) => void): void {
     this.encode();
     if (this.#flushing > 0) this.#last = () => this.flushLast(done);

@@ -38,10 +38,7 @@ export interface StatusRow {
   /** Likewise for older failed runs. Since feature level 7. */
   readonly failedFirst: number;
   readonly failedNext: number;
-  /**
-   * All runs that failed after this time are retained. 0: all failures; null: no run has been dropped since feature
-   * level 7.
-   */
+  /** Failures after this time are retained. 0: all of them; null: no run was dropped since feature level 7. */
   readonly failuresSinceMs: number | null;
   /** `firstMs` of the newest and oldest fire rows. */
   readonly fireHead: number | null;

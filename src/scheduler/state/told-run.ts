@@ -1,7 +1,4 @@
-/**
- * Summarises a run for a notification. For a large run it reads only the deciding attempt and the first nodes' last
- * attempts.
- */
+/** Summarises a run for a notification, reading only a few attempts of a large run. */
 import { partsOfRun } from '../../jobs/ids.ts';
 import { isAtLevel } from './feature-level.ts';
 import { isLarge, lastExecutions } from './large-run.ts';
@@ -58,10 +55,7 @@ function attemptsOf(state: State, run: RunRow): Attempts {
   return { last: all.filter(({ attempt }, place) => all[place + 1]?.attempt !== attempt + 1), all };
 }
 
-/**
- * Counts a target's attempts, excluding refused ones. They are contiguous in `all`; a large run falls back to the
- * attempt number.
- */
+/** Counts a target's attempts except refused ones. For a large run, falls back to the attempt number. */
 function countOf(all: readonly ExecutionView[], last: ExecutionView): number {
   const place = all.indexOf(last) + 1;
   if (place < last.attempt) return last.attempt;

@@ -77,10 +77,7 @@ export function toldJob({ job, zone }: Pick<JobRow, 'job' | 'zone'>): News['job'
   return { name, displayName, owner, ownerEmail, labels: metadata ?? {}, zone, notify };
 }
 
-/**
- * Counts a notification against the hourly limit and returns whether it may be sent. The first excess schedules the
- * summary.
- */
+/** Counts a notification against the hourly limit; false if it is over. The first excess schedules the summary. */
 function hasTurn(applying: Applying, row: JobRow, happening: Happening): boolean {
   const { state, loggedMs } = applying;
   const { uid } = row;

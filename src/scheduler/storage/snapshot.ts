@@ -139,10 +139,7 @@ interface Receiving {
   readonly leftovers: Leftovers;
 }
 
-/**
- * Abandoned storages. They are removed a minute after an install, before the next snapshot is received, or at the next
- * start.
- */
+/** Abandoned storages, removed a minute after an install, before the next snapshot, or at the next start. */
 class Leftovers {
   readonly #disk: Disk;
   readonly #closed: string[] = [];

@@ -1,7 +1,4 @@
-/**
- * Write-behind flushing: writes changed rows one synced batch at a time, and makes disk readers wait until their index
- * is stored.
- */
+/** Write-behind flushing: writes one synced batch at a time, and makes disk readers wait for their index. */
 import type { Reply } from '../../actors/actor.ts';
 import type { Clock } from '../../base/time.ts';
 import type { JobRow, MetaRow } from '../state/rows.ts';
@@ -73,10 +70,7 @@ export class Storing {
     return this.#isFlushing;
   }
 
-  /**
-   * Backpressure: applying pauses while too many rows are unflushed, and Raft's limit on unapplied entries then slows
-   * proposals.
-   */
+  /** Backpressure: applying pauses while too many rows are unflushed, which makes Raft slow down proposals. */
   get isBehind(): boolean {
     return this.#options.state.unflushed >= UNFLUSHED_ROWS_MAX;
   }
