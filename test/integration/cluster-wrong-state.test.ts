@@ -33,7 +33,7 @@ test('a server whose state differs from that of the others stops, and has the ri
 
   assert.equal(code, 7, error);
   assert.match(error, /the state of this server is wrong: after entry \d+ it was not the one of s[12] and s[12]/);
-  assert.match(healed.log(), /cannot be used: after entry \d+ .* It is made anew from the log of this server/);
+  assert.match(healed.log(), /cannot be used: after entry \d+ .* Rebuilding it from the local log/);
   await until('s3 has all jobs', async () => (/^first second third/.test(await jobsOf(healed)) ? true : undefined));
   const comparisons = (outcome: string) => metricOf(healed, `carillon_state_comparisons_total{outcome="${outcome}"}`);
   await whileTimeGoesOn(cluster, 's3 has compared its state', async () => (await comparisons('equal')) >= 2);

@@ -102,14 +102,14 @@ test('an operator is told of a wrong clock, and of time that stands still, but n
   assert.deepEqual(warnings, []);
   clock.advance(200);
   time.report();
-  assert.match(warnings.join('\n'), /^time stands still/);
+  assert.match(warnings.join('\n'), /^cluster time is paused/);
 
   clock.advance(61_000);
   hear({ s2: 0, s3: 0 });
   clock.skewMs = DAY_MS;
   for (let look = 0; look < 10; look += 1) time.report();
 
-  assert.match(warnings.at(-1) ?? '', /clock of this leader is ahead/);
+  assert.match(warnings.at(-1) ?? '', /leader's clock is ahead/);
   assert.ok(warnings.length <= 3, warnings.join('\n'));
 });
 

@@ -129,7 +129,7 @@ test('a state that was taken anew is not taken anew again before somebody has co
   hear('b', 10, 1);
   hear('c', 10, 1);
   assert.equal(marks.length, 0);
-  assert.match(log.lines.at(-1)?.message ?? '', /was taken anew, and still after entry 10/);
+  assert.match(log.lines.at(-1)?.message ?? '', /was rebuilt, but after entry 10/);
   note(20, 1);
   hear('b', 20, 1);
   note(30, 9);

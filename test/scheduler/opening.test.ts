@@ -107,7 +107,7 @@ test('a state that has lost or changed a row begins anew, and says why', async (
     assert.equal(opened?.isAnew, true);
     assert.match(
       site.log.lines[0]?.message ?? '',
-      /state in \/data\/state cannot be used: its rows do not add up to the hash of entry 70\. It is taken anew from the leader/,
+      /state in \/data\/state cannot be used: its rows do not add up to the hash of entry 70\. Rebuilding it from the leader/,
     );
     site.restart();
     const next = await site.open('nobody');
@@ -161,7 +161,7 @@ test('a state without its meta row is damaged, whether the row is gone, torn or 
       const opened = await site.open('log');
 
       assert.equal(opened?.isAnew, true, `${content} after ${isClean ? 'a stop' : 'a crash'}`);
-      assert.match(site.log.lines[0]?.message ?? '', /It is made anew from the log of this server/);
+      assert.match(site.log.lines[0]?.message ?? '', /Rebuilding it from the local log/);
     }
   }
 });

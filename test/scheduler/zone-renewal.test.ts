@@ -67,9 +67,9 @@ test('a leader with newer zone data plans anew the jobs whose next time has move
   assert.equal(server.machine.job(other).generation, 1);
   assert.equal(server.machine.state.meta.zoneVersion, '2026b');
   assert.deepEqual(
-    lines.filter((line) => line.startsWith('zone data')),
+    lines.filter((line) => line.startsWith('time zone data')),
     [
-      'zone data 2026b: 1 job planned anew, such as moved, which is due at 2026-01-01T17:00:00Z and not at 2026-01-01T16:00:00Z',
+      'time zone data 2026b: 1 job replanned, such as moved, now due at 2026-01-01T17:00:00Z instead of 2026-01-01T16:00:00Z',
     ],
   );
 });
@@ -128,7 +128,7 @@ test('a leader with older data moves nothing back, and the next one with newer d
   renew('2026a', -1);
 
   assert.equal(nextOf(server, uid), '17:00');
-  assert.match(lines.at(-1) ?? '', /planned by zone data 2026b, and this leader has 2026a/);
+  assert.match(lines.at(-1) ?? '', /planned with time zone data 2026b, but this leader has 2026a/);
   const late = put(server, { name: 'late', schedule: DAILY, timezone: ZONE });
   assert.equal(nextOf(server, late), '16:00');
 
@@ -162,8 +162,8 @@ test('new zone data by which no job has moved are noted at once, and the log say
 
   assert.equal(server.machine.state.meta.zoneVersion, '2026b');
   assert.deepEqual(
-    lines.filter((line) => line.startsWith('zone data')),
-    ['zone data 2026b in place of 2026a: no job has moved'],
+    lines.filter((line) => line.startsWith('time zone data')),
+    ['time zone data 2026b replaces 2026a: no job moved'],
   );
 });
 

@@ -110,7 +110,7 @@ export class ClusterTime {
     if (!isOff) return;
     const side = aheadMs > 0 ? 'ahead of' : 'behind';
     const seconds = Math.round(Math.abs(aheadMs) / 1_000);
-    const words = `the clock of this leader is ${side} those of most servers, so theirs count: check its time service`;
+    const words = `the leader's clock is ${side} the majority's, so the majority's time is used: check NTP on this server`;
     this.#log.warn(words, { seconds });
   }
 
@@ -118,7 +118,7 @@ export class ClusterTime {
     const nowMs = this.#options.clock.monotonic();
     this.#unknownSinceMs ??= nowMs;
     if (nowMs - this.#unknownSinceMs < SILENCE_TOLD_MS) return;
-    this.#log.warn('time stands still: this leader has not heard the clocks of enough servers, so nothing falls due');
+    this.#log.warn('cluster time is paused: the leader lacks clock readings from a quorum, so no job becomes due');
   }
 
   /** Returns the lower median, erring on the early side because logged time cannot go back. */

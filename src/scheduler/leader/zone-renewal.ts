@@ -82,8 +82,8 @@ export class ZoneRenewal {
     this.#calendars = undefined;
     if (zoneVersion !== undefined && isNewerData(zoneVersion, version)) {
       log.warn(
-        `jobs were planned by zone data ${zoneVersion}, and this leader has ${version}: in zones whose rules have changed since ` +
-          'they may run at another hour. Renew tzdata or Node on this server',
+        `jobs were planned with time zone data ${zoneVersion}, but this leader has ${version}: jobs in zones whose rules changed ` +
+          'may run at a different hour. Update tzdata or Node on this server',
       );
       return this.#noteVersion();
     }
@@ -147,7 +147,7 @@ export class ZoneRenewal {
     this.#counted.add(row.uid);
     this.#moved += 1;
     const [before, after] = [fromMs, toMs].map((atMs) => (atMs === null ? 'never' : writeInstant(atMs)));
-    if (this.#moved === 1) this.#example = `such as ${row.job.name}, which is due at ${after} and not at ${before}`;
+    if (this.#moved === 1) this.#example = `such as ${row.job.name}, now due at ${after} instead of ${before}`;
   }
 
   /** Replans as many jobs as fit one entry; the next read of the page finds the rest. */
@@ -175,9 +175,9 @@ export class ZoneRenewal {
     const { zoneVersion } = state.meta;
     const { version } = schedules.zones;
     const jobs = `${this.#moved} ${this.#moved === 1 ? 'job' : 'jobs'}`;
-    if (zoneVersion === version) log.debug('calendars have changed: the jobs that name them are planned anew');
-    else if (this.#moved > 0) log.info(`zone data ${version}: ${jobs} planned anew, ${this.#example}`);
-    else if (zoneVersion !== undefined) log.info(`zone data ${version} in place of ${zoneVersion}: no job has moved`);
+    if (zoneVersion === version) log.debug('calendars changed: the jobs that use them were replanned');
+    else if (this.#moved > 0) log.info(`time zone data ${version}: ${jobs} replanned, ${this.#example}`);
+    else if (zoneVersion !== undefined) log.info(`time zone data ${version} replaces ${zoneVersion}: no job moved`);
     this.#noteVersion();
   }
 

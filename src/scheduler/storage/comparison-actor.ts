@@ -125,8 +125,8 @@ class ComparisonActor implements Actor<ComparisonMessage> {
       this.#context.metrics.count(METRIC, { outcome: found.isEqual ? 'equal' : 'different' });
       if (found.isEqual) continue;
       this.#logs.differences.warn(
-        `this server and ${nameOf(server)} have different states after entry ${found.index}. One that most servers ` +
-          'contradict takes its state anew',
+        `this server and ${nameOf(server)} have different states after entry ${found.index}. A server that disagrees ` +
+          'with the majority rebuilds its state',
         { peer: nameOf(server), index: found.index },
       );
     }
@@ -140,8 +140,8 @@ class ComparisonActor implements Actor<ComparisonMessage> {
     const names = by.map(this.#options.nameOf).join(' and ');
     const why = `after entry ${index} it was not the one of ${names}, which are a majority`;
     if (this.#isUnconfirmed) {
-      const advice = 'Look at the memory and the disk of its machine, and whether all servers run the same version';
-      return this.#logs.doubts.warn(`the state of this server was taken anew, and still ${why}. ${advice}`);
+      const advice = 'Check its memory and disk, and that all servers run the same version';
+      return this.#logs.doubts.warn(`the state of this server was rebuilt, but ${why}. ${advice}`);
     }
     this.#isMarking = true;
     const storage = this.#storage;

@@ -45,9 +45,9 @@ export async function openSoundState({ disk, log, findSource }: OpeningOptions):
   const begun = await beginStateAnew(disk, names, source === 'log');
   const from =
     begun.kept === null
-      ? 'It is made anew from the log of this server'
-      : `It is taken anew from the leader, and ${disk.label}/${begun.kept} is kept until then`;
-  log.warn(`${found}. ${from}. Look at the disk`);
+      ? 'Rebuilding it from the local log'
+      : `Rebuilding it from the leader, and ${disk.label}/${begun.kept} is kept until then`;
+  log.warn(`${found}. ${from}. Check the disk`);
   await endDistrust(disk);
   return { ...begun, isAnew: true };
 }
