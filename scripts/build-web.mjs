@@ -49,7 +49,7 @@ writeFileSync(STAMP, sources);
 function digestSources() {
   const hash = createHash('sha256');
   // The editor knows the fields of a job from where they are written down, and all pages the types of answers.
-  const entries = ['web', 'src/jobs', 'src/base', 'src/api/rows'].flatMap((folder) =>
+  const entries = ['web', 'src/jobs', 'src/base', 'src/api'].flatMap((folder) =>
     readdirSync(folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile()),
   );
   const files = entries.map((entry) => join(entry.parentPath, entry.name)).filter((file) => !file.startsWith(OUTPUT));

@@ -128,7 +128,6 @@ export interface Call {
   readonly by?: Caller;
   /** If absent, `perform` authenticates the request from `authorization`. */
   readonly rights?: Rights;
-  /** The raw header. */
   readonly authorization?: string | undefined;
   /** The raw `If-Match` and `If-None-Match` headers, on either transport. */
   readonly ifMatch?: string | undefined;
@@ -213,7 +212,6 @@ export function withWarnings(answer: Answer, warnings: readonly string[]): Answe
   return { ...answer, headers: { ...answer.headers, ...warningHeader(all) } };
 }
 
-/** An event of the `events` stream. */
 export type ChangeEvent = { readonly type: 'change' } & Changes;
 
 type OfAttempt = {

@@ -19,7 +19,6 @@ export interface PlacedEvent {
 }
 
 interface FollowOptions {
-  /** Output offset. */
   readonly from: number;
   readonly isFollowing: boolean;
   /** After the execution ends, its node has more output than the servers, or can separate stdout from stderr. */

@@ -21,7 +21,6 @@ export type ChangeJson = {
   /** Null if the field is unset. */
   readonly before: JsonOut;
   readonly after: JsonOut;
-  /** The values are redacted. */
   readonly secret?: true;
 };
 

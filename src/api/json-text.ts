@@ -113,7 +113,6 @@ export function shorten(text: string, lengthMax: number): string {
   return text.length <= lengthMax ? text : `${text.slice(0, lengthMax)}…`;
 }
 
-/** Truncates a value for a validation error. */
 export function shortenValue(value: unknown): JsonOut {
   if (value === undefined || value === null) return null;
   if (typeof value === 'string') return shorten(value, 100);

@@ -99,7 +99,6 @@ const DONE_BY: Readonly<Record<OperationName, Operation['run']>> = {
   work: doWork,
 };
 
-/** Every operation with its handler. */
 export const API: readonly Operation[] = OPERATION_ROWS.map(([name, row]) => ({ ...row, name, run: DONE_BY[name] }));
 
 async function attempt(whole: ApiContext, door: Door, operation: Operation, given: Call): Promise<Answer> {

@@ -71,7 +71,6 @@ const SERVER = {
   ...OPERATIONS.transfer.query,
 };
 
-/** Parses a request about one server. */
 export function readServerQuery(
   { name, query }: { readonly name: string; readonly query: Query },
   { needsName = true } = {},
@@ -104,7 +103,6 @@ export function readRunQuery(query: Query) {
   return { wait, timeoutMs, again };
 }
 
-/** Parses the capacity and rate of a shared limit. */
 export function readLimitChange(query: Query): Omit<LimitChange, 'name'> {
   const { query: kinds } = OPERATIONS['limit-set'];
   const change = readFields(kinds, query);

@@ -95,7 +95,6 @@ async function reasonOf({ backend }: ApiContext, words: RunWords, item: JobFailu
 }
 
 const STRETCHES = 100;
-/** Maximum jobs per page. */
 const JOBS_MAX = 1_000;
 /** Jobs read per batch before yielding to other requests. */
 const JOBS_PER_TURN = 10;

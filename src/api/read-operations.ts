@@ -150,7 +150,6 @@ export function writeRunPlace({ list, at, run }: RunPlace): string {
   return [list, at, run].join('.');
 }
 
-/** Returns null if the request does not wait. */
 export function readRunWait(query: Query): number | null {
   return readFields(OPERATIONS['run-get'].query, query).wait ?? null;
 }

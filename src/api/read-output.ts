@@ -108,7 +108,6 @@ function searchFrom(clock: Clock, waitMs: number): () => OutputSearch {
 }
 
 interface OutputSize {
-  /** Bytes in the row. */
   readonly tailBytes: number;
   /** Bytes to return if there is room. */
   readonly wantedBytes: number;

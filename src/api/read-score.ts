@@ -123,7 +123,6 @@ function readStartsQuery(query: Query, clock: WallClock): StartsRange {
   return { fromMs: startMs, stepMs, steps };
 }
 
-/** Maximum jobs per page. */
 const SCORE_JOBS_MAX = 100;
 
 const STEPS_MAX = 1_500;

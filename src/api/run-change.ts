@@ -50,7 +50,6 @@ export function payloadText({ body }: Pick<Call, 'body'>): string | undefined {
   return body.byteLength === 0 ? undefined : membersOf(decodeText(body, 'the body')).get('payload');
 }
 
-/** Parses the scheduled time of a backfill. */
 export function readPast(value: Json, { nowMs, zone }: WallClock): number {
   const atMs = typeof value === 'string' ? readInstantIn(value, zone) : undefined;
   if (typeof atMs === 'number' && atMs <= nowMs) return atMs;

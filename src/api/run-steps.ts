@@ -13,7 +13,6 @@ interface Step {
   readonly text: string;
 }
 
-/** Maximum executions shown. */
 const EXECUTIONS_MAX = 20;
 /** A run placed this soon after its last parent finished was waiting only for its parents. */
 const PLACING_MS = 1_000;

@@ -143,7 +143,6 @@ export interface Backend {
   subjectsIndex(): number;
   /** Maps each NATS subject to the jobs that it triggers. */
   subjects(): Promise<ReadonlyMap<string, readonly string[]>>;
-  /** Sorted by name. */
   tokens(): Promise<readonly RecordRow<'token'>[]>;
   secrets(): Promise<readonly RecordRow<'secret'>[]>;
   calendars(): Promise<readonly RecordRow<'calendar'>[]>;

@@ -48,7 +48,6 @@ export class ChangeFeed {
     else if (changes !== undefined) this.#tell(changes);
   }
 
-  /** Called when the Raft configuration changes. */
   hearConfiguration(): void {
     this.#tell({ ...NOTHING_CHANGED, cluster: true });
   }

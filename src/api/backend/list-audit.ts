@@ -34,7 +34,6 @@ export interface AuditView extends Omit<AuditRow, 'type'> {
 
 export interface AuditPage {
   readonly items: readonly AuditView[];
-  /** Null on the last page. */
   readonly next: AuditPlace | null;
   /** The position after the newest entry. */
   readonly newest: AuditPlace;

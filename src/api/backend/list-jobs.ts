@@ -52,7 +52,6 @@ export interface Page<Item> {
 interface JobSource {
   readonly reader: DiskReader;
   readonly marks: NameMarks;
-  /** The entries of the job index. */
   readonly entries: () => Promise<Iterable<JobEntry>>;
 }
 
@@ -90,7 +89,6 @@ function isPlain(filter: JobFilter): boolean {
   );
 }
 
-/** Sampling interval of the sparse name index. */
 const NAMES_PER_MARK = 200;
 const NAMES_PER_SCAN = 10 * NAMES_PER_MARK;
 

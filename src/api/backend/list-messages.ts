@@ -32,7 +32,6 @@ export interface MessageView {
 
 export interface MessagesPage {
   readonly items: readonly MessageView[];
-  /** Across all pages. */
   readonly total: number;
 }
 

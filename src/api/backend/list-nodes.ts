@@ -5,7 +5,6 @@ import type { ExecutionView, NodeView } from '../../scheduler/state/views.ts';
 import type { DiskReader } from './disk-reader.ts';
 import { readExecution } from './list-executions.ts';
 
-/** Sorted by name. */
 export async function listNodes(reader: DiskReader, leader: string | null): Promise<NodeView[]> {
   const used = new Map<string, number>();
   await reader.each<OpenRow>('open/', 'open0', ({ node }) => {

@@ -36,7 +36,6 @@ export interface RunFilter extends OfJobs {
   readonly node: string | null;
   /** Deduplication key. */
   readonly key?: string;
-  /** Job labels. */
   readonly metadata: Readonly<Record<string, string>>;
   readonly limit: number;
   readonly cursor: RunPlace | null;
@@ -44,7 +43,6 @@ export interface RunFilter extends OfJobs {
 
 export interface RunsPage {
   readonly items: readonly ListedRun[];
-  /** Null on the last page. */
   readonly next: RunPlace | null;
   /** For a list without paging: there may be more runs. */
   readonly isCut?: boolean;

@@ -29,7 +29,6 @@ export interface Attribute {
   readonly value: { readonly stringValue: string } | { readonly intValue: string };
 }
 
-/** OTLP enum values. */
 const INTERNAL = 1;
 const OK = 1;
 const ERROR = 2;

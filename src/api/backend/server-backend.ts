@@ -62,7 +62,6 @@ interface ServerBackendOptions extends ReadableStateOptions {
   readonly schedules: Schedules;
   readonly changes: ChangeFeed;
   readonly names: JobNames;
-  /** Handles submissions and membership changes. */
   readonly calls: ActorRef<CallsMessage, CallsAnswer>;
   /** Node IDs in this server's current Raft configuration. */
   readonly servers: () => readonly string[];
@@ -72,7 +71,6 @@ interface ServerBackendOptions extends ReadableStateOptions {
   readonly heardName: (node: string) => string | undefined;
   /** The latest progress report, available synchronously. */
   readonly progressNow: () => Progress;
-  /** Reads from the local output store. */
   readonly readOutput: (execution: string) => Uint8Array | undefined;
   /** The output actor, which fetches output from other nodes. Null if there are none. */
   readonly outputs: ActorRef<OutputMessage, OutputAnswer> | null;

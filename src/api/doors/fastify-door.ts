@@ -30,7 +30,6 @@ export interface DoorOptions {
   readonly nodeName: string;
   /** If set, all routes except the liveness and readiness probes require a token. */
   readonly apiToken?: string | (() => string) | null;
-  /** Client tokens. */
   readonly tokens?: Lock['tokens'];
   /** Routes that need no token, in addition to the probes. */
   readonly openRoutes?: ReadonlySet<string>;

@@ -29,7 +29,6 @@ export class JobSubjects {
   readonly #context: ApiContext;
   readonly #queue: string;
   readonly #log: Log;
-  /** Job names by subject. */
   #jobs: ReadonlyMap<string, readonly string[]> = new Map();
   readonly #subscriptions = new Map<string, Subscription>();
   #connection: NatsConnection | null = null;

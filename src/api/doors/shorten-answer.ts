@@ -26,7 +26,6 @@ const LISTS: Cut = { warning: 'lists are truncated', apply: cutLists, shares: [0
 
 export interface FittingAnswer {
   readonly answer: Answer;
-  /** The serialised body. */
   readonly text: string;
 }
 

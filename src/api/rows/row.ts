@@ -37,7 +37,6 @@ export type Params = Readonly<Record<string, Param | MapParam>>;
 export interface OperationRow {
   /** A one-line description for the reference, starting with a verb. */
   readonly does: string;
-  /** The minimum role. */
   readonly role: Role;
   /** A higher minimum role for requests that omit the given query field. */
   readonly roleWithout?: Readonly<Record<string, Role>>;
@@ -51,7 +50,6 @@ export interface OperationRow {
   readonly fields?: Params;
   /** The schema of a body that is a whole document. Over NATS, it is the entire message. */
   readonly body?: Shape;
-  /** The schema of a successful response. */
   readonly answer: Shape;
   /** The success status. Default: 200. */
   readonly status?: number;
@@ -81,7 +79,6 @@ export const PAGE = {
   _end: param(wholeNumber, 'index after the last item'),
 };
 
-/** Filters and ordering for job lists. */
 export const WHICH_JOBS = {
   metadata: LABELS,
   q: param(plain, 'a case-insensitive substring of the name or display name'),
@@ -133,7 +130,6 @@ export const TERMS = {
   key_for: param(upToYears, 'the minimum time for which the key stays reserved, even after its run has finished'),
 } as const satisfies Params;
 
-/** Per-run overrides of a job. */
 export const ONE_RUN = {
   command: { ...param(plain, 'overrides the command of a `shell` job; runs in a shell'), role: 'operator' },
   env: { isMap: true, role: 'operator', meaning: 'additional environment variables for a `shell` job' },
