@@ -1,4 +1,5 @@
-import type { SaidRetry } from '../jobs/execution.ts';
+import { REASON_CHARACTERS_MAX, type SaidRetry } from '../jobs/execution.ts';
+import { readSaidRetry, SAID_RETRY } from '../jobs/retry.ts';
 
 /** An expected failure of an attempt, as opposed to a bug. The output shows the message without a stack trace. */
 export class AttemptFailure extends Error {
@@ -23,4 +24,19 @@ export class AttemptFailure extends Error {
     this.how = how;
     this.retryInMs = retryInMs;
   }
+}
+
+export interface FailOptions {
+  /** `false` prevents retries; a duration such as `5m` sets the retry delay. Default: the job's retry policy. */
+  readonly retry?: false | string;
+}
+
+/** Implements `fail()`, with which job code fails its attempt deliberately. */
+export function failWork(reason: string, { retry }: FailOptions = {}): never {
+  const retryInMs = readSaidRetry(retry);
+  if (retry !== undefined && retryInMs === undefined) {
+    throw new TypeError(`fail(): retry must be ${SAID_RETRY}, not ${JSON.stringify(retry)}`);
+  }
+  const text = String(reason).trim();
+  throw new AttemptFailure(text.slice(0, REASON_CHARACTERS_MAX) || 'failed', text, null, 'failed', retryInMs);
 }

@@ -252,8 +252,8 @@ export class Attempts {
   }
 
   /** Call after each disk write, and periodically. */
-  tellStored(): void {
-    this.#unstored.tell();
+  releaseStored(): void {
+    this.#unstored.release();
   }
 
   /**
@@ -265,7 +265,7 @@ export class Attempts {
   #isTold(execution: string, session: number, again: () => void): boolean {
     const { outbox, isResumedWhole } = this.#options;
     if (this.#running.has(execution) || this.#waiting.has(execution) || this.#left.has(execution)) return true;
-    if (outbox.tellAgain(execution)) return true;
+    if (outbox.resendOutcome(execution)) return true;
     if (this.#firstSession === null) {
       if (this.#early.length < QUEUE_MAX) this.#early.push(again);
       return true;

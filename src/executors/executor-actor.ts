@@ -126,7 +126,7 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorAnswer> {
     // The supervisor stops the process: a node that cannot persist results must not continue.
     if (error !== null) throw error;
     this.#writes.written();
-    this.#attempts.tellStored();
+    this.#attempts.releaseStored();
     this.#answerDrain();
   }
 
@@ -138,7 +138,7 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorAnswer> {
   #onTick(): void {
     this.#tickLater();
     this.#outbox.tidy();
-    this.#attempts.tellStored();
+    this.#attempts.releaseStored();
     this.#membership.lookAtRoom();
     if (!this.#membership.hasRoom) this.#attempts.refuseWaiting('storage-low', () => true);
     this.#membership.beat(this.#load);

@@ -110,7 +110,7 @@ export class Membership {
     if (this.#hasLeft || leader === null || session === null) return;
     const { node, boot } = this.#options;
     // Attempts that may be retried elsewhere need the freshest lease: it determines how long they can outlive the node.
-    const isContent = this.#lease.isYoung(this.#awakeMs()) && !isTriedAgain;
+    const isContent = this.#lease.isFresh(this.#awakeMs()) && !isTriedAgain;
     const load = { session, held, outbox, ...(isContent ? { isContent } : this.#ability()) };
     this.#options.toLeader(leader, { type: 'heartbeat', node, boot, ...load, ...this.#state() });
   }
@@ -149,7 +149,7 @@ export class Membership {
   /** Returns the monotonic time, after invalidating the lease if the machine has been suspended. */
   #awakeMs(): number {
     const { clock } = this.#context;
-    this.#lease.heedSleep(this.#sleep.awakeSinceMs(clock));
+    this.#lease.noteWakeUp(this.#sleep.awakeSinceMs(clock));
     return clock.monotonic();
   }
 

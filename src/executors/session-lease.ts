@@ -47,13 +47,13 @@ export class SessionLease {
   }
 
   /** Call with the value from `SleepWatch` before querying the lease. */
-  heedSleep(awakeSinceMs: number): void {
+  noteWakeUp(awakeSinceMs: number): void {
     this.#awakeSinceMs = awakeSinceMs;
     if (this.#answeredMs <= awakeSinceMs) this.#forgetAnswers();
   }
 
   /** True if the lease is fresh enough to wait a second or two for the next response, even if one gets lost. */
-  isYoung(nowMs: number): boolean {
+  isFresh(nowMs: number): boolean {
     return this.#welcomedBy === this.#leader && nowMs - this.#answeredMs <= YOUNG_SHARE * this.#leaseMs;
   }
 

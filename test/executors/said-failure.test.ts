@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { failWork } from '../../src/executors/said-failure.ts';
+import { failWork } from '../../src/executors/attempt-failure.ts';
 import { REASON_CHARACTERS_MAX } from '../../src/jobs/execution.ts';
 
 test('work that fails has its own words as the reason, cut to what a run keeps, or `failed` if it has none', () => {

@@ -3,25 +3,8 @@ import { fileURLToPath } from 'node:url';
 import { kindOf } from '../../jobs/options/executor-kinds.ts';
 import { readOptions } from '../../jobs/options/read-options.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
-import type { ClientWork } from './client-executor.ts';
+import type { ClientContext, ClientWork } from './client-context.ts';
 import { installCommand, isInstalled } from './system-packages.ts';
-
-export interface ClientContext {
-  readonly task: ClientWork['task'];
-  /** Headers for each message or request. They carry the trace context if tracing is on. */
-  readonly headers: Readonly<Record<string, string>>;
-  /** Unique to this attempt. */
-  readonly execution: string;
-  /** Stable across retries, so that receivers can deduplicate. */
-  readonly messageId: string;
-  /** Aborted when the attempt must stop. The thread then has at most the job's `grace` to finish. */
-  readonly signal: AbortSignal;
-  /** Appends a line to the output. */
-  readonly log: (...values: readonly unknown[]) => void;
-  /** Appends raw text to the output. */
-  readonly write: (text: string) => void;
-  readonly progress: (percent: number | null, text?: string) => void;
-}
 
 /** Resolves with the result on success. Throws `AttemptFailure` for expected failures that need no stack trace. */
 export type RunClient<Options> = (options: Options, context: ClientContext) => Promise<unknown>;

@@ -5,31 +5,12 @@
  */
 import { fileURLToPath } from 'node:url';
 import { faultsText } from '../../jobs/options/faults-text.ts';
-import type { ExecutorConfig } from '../../jobs/options/option-reader.ts';
 import { readOptions } from '../../jobs/options/read-options.ts';
 import type { Task } from '../executor.ts';
 import { callParts, FunctionExecutor } from '../functions/function-executor.ts';
 import type { FunctionCall } from '../hosts/host-protocol.ts';
 import type { UserWorkOptions } from '../hosts/system-run-host.ts';
-
-/** The input of `client-call.worker.ts`. */
-export interface ClientWork {
-  readonly executor: string;
-  readonly config: ExecutorConfig;
-  readonly task: Pick<
-    Task,
-    | 'run'
-    | 'job'
-    | 'attempt'
-    | 'fence'
-    | 'scheduledAtMs'
-    | 'graceMs'
-    | 'traceparent'
-    | 'begunAtMs'
-    | 'parents'
-    | 'masked'
-  >;
-}
+import type { ClientWork } from './client-context.ts';
 
 /** All clients share one executor and its process. */
 export function createClientExecutor(options: Omit<UserWorkOptions, 'inheritEnvironment'>): FunctionExecutor {

@@ -12,7 +12,7 @@ import type { CONTAINER } from '../../jobs/options/container-kind.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
 import { taskEnvironment } from '../hosts/system-environment.ts';
-import type { ClientContext } from './client-call.worker.ts';
+import type { ClientContext } from './client-context.ts';
 import { clusterIn, clusterOf, labelsOf } from './container-labels.ts';
 import { copyOutput } from './container-output.ts';
 import { endAsReported } from './reported-end.ts';

@@ -1,5 +1,5 @@
 /** Labels that identify a container's owner. */
-import type { ClientContext } from './client-call.worker.ts';
+import type { ClientContext } from './client-context.ts';
 
 type Labels = Readonly<Record<string, string>>;
 

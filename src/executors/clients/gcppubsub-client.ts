@@ -3,7 +3,7 @@ import { messageOf } from '../../base/errors.ts';
 import type { GCPPUBSUB } from '../../jobs/options/gcppubsub-kind.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
-import type { ClientContext } from './client-call.worker.ts';
+import type { ClientContext } from './client-context.ts';
 
 type Options = OptionValues<typeof GCPPUBSUB.options>;
 

@@ -6,7 +6,7 @@ import { type GRPC, GRPC_CODES, type GrpcTarget } from '../../jobs/options/grpc-
 import type { Headers } from '../../jobs/options/http-options.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
-import type { ClientContext } from './client-call.worker.ts';
+import type { ClientContext } from './client-context.ts';
 import { type AskReflection, describeService } from './grpc-reflection.ts';
 
 type Options = OptionValues<typeof GRPC.options>;

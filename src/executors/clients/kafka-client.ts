@@ -4,7 +4,7 @@ import { trustedAuthorities } from '../../base/system-outgoing.ts';
 import type { KAFKA } from '../../jobs/options/kafka-kind.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
-import type { ClientContext } from './client-call.worker.ts';
+import type { ClientContext } from './client-context.ts';
 import { closedSoon, unlessEnded } from './unless-ended.ts';
 
 type Options = OptionValues<typeof KAFKA.options>;

@@ -10,7 +10,7 @@
  */
 import { loadYaml } from '@kubernetes/client-node';
 import { taskEnvironment } from '../hosts/system-environment.ts';
-import type { ClientContext } from './client-call.worker.ts';
+import type { ClientContext } from './client-context.ts';
 import { clusterOf } from './container-labels.ts';
 import { jobManifest, type KubernetesOptions } from './kubernetes-job.ts';
 import { REMOVAL, REMOVE_MS } from './remote-work-executor.ts';

@@ -3,7 +3,7 @@ import { sha256Hex } from '../../base/hash.ts';
 import type { KUBERNETES } from '../../jobs/options/kubernetes-kind.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
-import type { ClientContext } from './client-call.worker.ts';
+import type { ClientContext } from './client-context.ts';
 import { REMOVAL } from './remote-work-executor.ts';
 
 export type KubernetesOptions = OptionValues<typeof KUBERNETES.options>;

@@ -109,7 +109,7 @@ function podFailure(pod: Pod): JobEnd | undefined {
 export interface Obstacle {
   readonly text: string;
   /** Waiting will not fix it. */
-  readonly isHopeless: boolean;
+  readonly isPermanent: boolean;
   /** The pod is scheduled but the work cannot start, which usually requires changing the job. */
   readonly isInPod: boolean;
 }
@@ -123,7 +123,7 @@ const HOPELESS_WORDS = /not ?found|n't find|manifest unknown|not exist|denied|un
 /** Returns what is blocking the Job according to its status, or undefined if nothing is. */
 export function obstacleOf(job: Job | undefined, pods: readonly Pod[]): Obstacle | undefined {
   if (job === undefined) return undefined;
-  const outside = (text: string): Obstacle => ({ text, isHopeless: false, isInPod: false });
+  const outside = (text: string): Obstacle => ({ text, isPermanent: false, isInPod: false });
   if (conditionOf(job, 'Suspended') !== undefined) return outside('the Job is suspended');
   const pod = pods.find(({ metadata, status }) => metadata.deletionTimestamp === undefined && isOpen(status?.phase));
   const { initContainerStatuses: first = [], containerStatuses = [], conditions = [] } = pod?.status ?? {};
@@ -136,7 +136,7 @@ export function obstacleOf(job: Job | undefined, pods: readonly Pod[]): Obstacle
   // Sidecars may wait while the work continues, and restarts are governed by the manifest.
   const isBeside = !first.includes(held) && held.name !== workOf(job);
   if (isBeside || reason === 'CrashLoopBackOff') return outside(text);
-  return { text, isHopeless: HOPELESS.test(reason) || HOPELESS_WORDS.test(message), isInPod: true };
+  return { text, isPermanent: HOPELESS.test(reason) || HOPELESS_WORDS.test(message), isInPod: true };
 }
 
 export function hasBegun({ state }: Container): boolean {

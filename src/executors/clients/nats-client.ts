@@ -11,7 +11,7 @@ import { dialNats } from '../../cluster/nats-dial.ts';
 import type { NATS } from '../../jobs/options/nats-kind.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
-import type { ClientContext } from './client-call.worker.ts';
+import type { ClientContext } from './client-context.ts';
 import { store } from './nats-jetstream.ts';
 import { unlessEnded } from './unless-ended.ts';
 

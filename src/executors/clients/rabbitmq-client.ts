@@ -5,7 +5,7 @@ import { ADDRESS_MS, trustedAuthorities } from '../../base/system-outgoing.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
 import type { RABBITMQ } from '../../jobs/options/rabbitmq-kind.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
-import type { ClientContext } from './client-call.worker.ts';
+import type { ClientContext } from './client-context.ts';
 import { closedSoon, unlessEnded } from './unless-ended.ts';
 
 type Options = OptionValues<typeof RABBITMQ.options>;

@@ -1,5 +1,5 @@
 import { AttemptFailure } from '../attempt-failure.ts';
-import type { ClientContext } from './client-call.worker.ts';
+import type { ClientContext } from './client-context.ts';
 import { type ContainerEngine, messageIn } from './system-container-engine.ts';
 import { credentialsFor } from './system-registry-credentials.ts';
 

@@ -1,6 +1,6 @@
 /** Reads a container's report file. The engine serves files as tar archives, even after the container has exited. */
 import { readReport, reportedProgress } from '../report-text.ts';
-import type { ClientContext } from './client-call.worker.ts';
+import type { ClientContext } from './client-context.ts';
 import type { ContainerEngine } from './system-container-engine.ts';
 
 const LOOK_MS = 5_000;

@@ -1,6 +1,6 @@
 /** Makes `$CARILLON_REPORT` writable in images that have no `/tmp`, or one that only its owner may write to. */
 import { posix } from 'node:path';
-import type { ClientContext } from './client-call.worker.ts';
+import type { ClientContext } from './client-context.ts';
 import { type ContainerEngine, messageIn } from './system-container-engine.ts';
 import { BLOCK_BYTES, REPORT_DIRECTORY, reportPath } from './system-container-report.ts';
 

@@ -5,7 +5,7 @@
  *                                    └ no: what is blocking it? ─► output; the reason, if it never starts
  */
 import { AttemptFailure } from '../attempt-failure.ts';
-import type { ClientContext } from './client-call.worker.ts';
+import type { ClientContext } from './client-context.ts';
 import { ContainerLog } from './kubernetes-log.ts';
 import { endOf, hasBegun, type Job, type JobEnd, type Pod, reportOf, workOf } from './kubernetes-status.ts';
 import { endAsReported } from './reported-end.ts';

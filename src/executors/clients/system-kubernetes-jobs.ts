@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { AttemptFailure } from '../attempt-failure.ts';
-import type { ClientContext } from './client-call.worker.ts';
+import type { ClientContext } from './client-context.ts';
 import {
   doesSame,
   isOwn,

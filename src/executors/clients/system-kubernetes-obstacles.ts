@@ -52,7 +52,7 @@ export class Obstacles {
     this.last = text;
     if (text === '') return;
     const isTooLong = this.#heldSinceMs !== null && nowMs - this.#heldSinceMs >= this.#beginMs;
-    if (obstacle?.isHopeless === true || isTooLong) throw new AttemptFailure(text, `kubernetes: ${text}`);
+    if (obstacle?.isPermanent === true || isTooLong) throw new AttemptFailure(text, `kubernetes: ${text}`);
     if (this.#told.has(text) || this.#told.size >= TOLD_MAX) return;
     this.#told.add(text);
     this.#write(`carillon: the Job waits: ${text}\n`);

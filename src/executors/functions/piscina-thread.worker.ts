@@ -5,7 +5,7 @@ import { getHeapStatistics } from 'node:v8';
 import { parentPort } from 'node:worker_threads';
 import { stackOf } from '../../base/errors.ts';
 import { progressOf, type WorkProgress } from '../../jobs/work-progress.ts';
-import { AttemptFailure } from '../attempt-failure.ts';
+import { AttemptFailure, failWork } from '../attempt-failure.ts';
 import {
   GAUGE,
   MEMORY_EXIT_CODE,
@@ -14,7 +14,6 @@ import {
   type ThreadResult,
 } from '../hosts/host-protocol.ts';
 import { type KeptResult, keepResult, keepWrittenResult, NO_RESULT, WrittenResult } from '../result-limits.ts';
-import { failWork } from '../said-failure.ts';
 
 const BEAT_MS = 50;
 /** Output is flushed at this size or at the next heartbeat. */

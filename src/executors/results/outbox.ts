@@ -101,7 +101,7 @@ export class Outbox {
   }
 
   /** Reports an execution's outcome again because the leader asked. Returns false if the execution is unknown. */
-  tellAgain(execution: string): boolean {
+  resendOutcome(execution: string): boolean {
     const entry = this.#entries.get(execution);
     if (entry !== undefined) {
       // Servers restored from a backup may have lost it.

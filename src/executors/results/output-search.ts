@@ -77,8 +77,8 @@ export class OutputSearch {
   #look({ execution, waitMs, forMs }: OutputQuestion, others: readonly string[], done: Done): void {
     const { read, toServer, after } = this.#options;
     const bytes = read(execution);
-    const isHopeless = others.length === 0 && waitMs <= 0;
-    if (bytes !== undefined || isHopeless || this.#waits.size >= WAITS_MAX) return done(bytes ?? null);
+    const isExhausted = others.length === 0 && waitMs <= 0;
+    if (bytes !== undefined || isExhausted || this.#waits.size >= WAITS_MAX) return done(bytes ?? null);
     const wait = { execution, asked: new Set(others), isLate: waitMs <= 0, done };
     this.#waits.add(wait);
     after(waitMs, () => {

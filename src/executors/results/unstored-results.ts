@@ -16,7 +16,7 @@ export class UnstoredResults {
   }
 
   /** Call after each write, and also periodically, because a result that commits quickly is never written. */
-  tell(): void {
+  release(): void {
     const stored = new Map<Executor, string[]>();
     for (const [execution, executor] of this.#keptBy) {
       if (this.#writes.peek(finishKey(execution)) !== undefined) continue;

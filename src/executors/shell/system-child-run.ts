@@ -26,7 +26,7 @@ export interface ChildRunOptions extends ChildWork {
   readonly room: GrowingRoom;
   readonly listProcesses: () => readonly ProcessFacts[];
   /** Whether listing all processes just for this run is cheap enough. */
-  readonly mayLookAtOnce: () => boolean;
+  readonly mayScanNow: () => boolean;
   /** The OOM kill count when the run started, and now. */
   readonly killsBefore: number;
   readonly kernelKills: () => number;
@@ -283,10 +283,10 @@ export class ChildRun implements LaunchListener {
 
   #endIfOver(): void {
     if (this.#isOver || this.#isDraining || this.#exit === null || this.#openOutputs.size > 0) return;
-    const { endsBackground, listProcesses, mayLookAtOnce } = this.#options;
+    const { endsBackground, listProcesses, mayScanNow } = this.#options;
     if (this.#isTold) {
       // Usually no process is left, so do not wait for the next periodic scan.
-      if (mayLookAtOnce()) this.check(listProcesses());
+      if (mayScanNow()) this.check(listProcesses());
     } else if (endsBackground || this.#processes.hasGroup) this.#settle(listProcesses());
     else this.#end(this.#exit);
   }

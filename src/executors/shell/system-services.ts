@@ -24,12 +24,12 @@ export class Services {
   }
 
   /** Schedules a scan after a run has ended. */
-  lookSoon(nodePid: string): void {
+  scheduleScan(nodePid: string): void {
     this.#nodePid = nodePid;
-    this.#timer ??= setTimeout(() => this.look(), LOOK_MS).unref();
+    this.#timer ??= setTimeout(() => this.scan(), LOOK_MS).unref();
   }
 
-  look(): void {
+  scan(): void {
     if (this.#timer === null) return;
     clearTimeout(this.#timer);
     this.#timer = null;

@@ -49,7 +49,7 @@ export class ShellHost {
   constructor(options: ShellHostOptions) {
     this.#options = options;
     this.#kernelKills = options.kernelKills ?? kernelKills;
-    process.on('exit', () => this.#services.look());
+    process.on('exit', () => this.#services.scan());
   }
 
   receive(message: ToHost<ChildWork>): void {
@@ -74,10 +74,10 @@ export class ShellHost {
       listProcesses: () => this.#listProcesses(),
       killsBefore: this.#killsBefore(),
       kernelKills: this.#kernelKills,
-      mayLookAtOnce: () => this.#runs.size <= FEW_RUNS,
+      mayScanNow: () => this.#runs.size <= FEW_RUNS,
       ended: (ending) => {
         this.#runs.delete(execution);
-        this.#services.lookSoon(run.nodePid);
+        this.#services.scheduleScan(run.nodePid);
         this.#options.send({ type: 'ended', execution, ending });
       },
     });
