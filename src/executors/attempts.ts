@@ -79,7 +79,7 @@ export class Attempts {
     this.#unstored = new UnstoredResults(options.writes);
     for (const { executor, execution, startedAtMs, ending, ...item } of options.resumed ?? []) {
       const { job, run } = item;
-      this.#context.log.info('execution taken up again: it has outlived the last start of this node', {
+      this.#context.log.info('execution resumed: it survived the restart of this node', {
         job,
         run,
         execution,
@@ -210,7 +210,7 @@ export class Attempts {
       this.#left.add(execution);
     }
     if (left.length > 0) {
-      this.#context.log.info('work goes on without this node, which takes it up again when it is started soon', {
+      this.#context.log.info('leaving executions running: this node resumes them if it is restarted soon', {
         executions: left.length,
       });
     }

@@ -133,7 +133,7 @@ export class Membership {
   leaveAgain(): void {
     if (this.#leavingUntilMs === null) return;
     if (this.#context.clock.monotonic() >= this.#leavingUntilMs) {
-      this.#context.log.warn('no leader has confirmed that this node leaves: it will count as failed');
+      this.#context.log.warn('no leader confirmed that this node is leaving: it will be marked as failed');
       return this.#endLeaving(false);
     }
     this.#sayLeave();

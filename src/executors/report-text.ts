@@ -79,12 +79,12 @@ function reportedFailure({ error = '', retry }: Report) {
       ...(error === '' ? {} : { reason: error.slice(0, REASON_CHARACTERS_MAX) }),
       ...(retryInMs === undefined ? {} : { retryInMs }),
     },
-    note: isUnclear ? `carillon: retry=${retry} does not count: it must be no, or a duration such as 5m\n` : '',
+    note: isUnclear ? `carillon: retry=${retry} is ignored: it must be no, or a duration such as 5m\n` : '',
   };
 }
 
 function ignoredNote({ ignored }: Report): string {
   if (ignored === undefined) return '';
   const words = WORDS.map((word) => `${word}=`).join(', ');
-  return `carillon: the report has a line that does not count: ${ignored.trim().slice(0, IGNORED_CHARACTERS_MAX)}: it must begin with one of ${words}\n`;
+  return `carillon: ignored a line in the report: ${ignored.trim().slice(0, IGNORED_CHARACTERS_MAX)}: it must start with one of ${words}\n`;
 }

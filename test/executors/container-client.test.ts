@@ -89,7 +89,7 @@ test('a container outlives a restart of its engine, and the output has the warni
   assert.deepEqual([ending.outcome, ending.exitCode], ['failed', 3]);
   assert.match(
     textOf(ending),
-    /^container: Your kernel does not .*discarded\.\ncarillon: the container engine was away, and output may be missing\ndone\n$/,
+    /^container: Your kernel does not .*discarded\.\ncarillon: the container engine was unreachable, so some output may be missing\ndone\n$/,
   );
 });
 

@@ -92,8 +92,8 @@ test('each failure is named in words', async () => {
     [{ url: `${mute}/test.TestService/Test` }, 'no reflection', /^grpc: the server has no reflection service/],
     [{ url: `${address}/test.Other/Test` }, 'no such method', /has no service test\.Other$/m],
     [{ url: `${address}/test.TestService/Tset` }, 'no such method', /no method Tset; it has Test, Much, Hang, Flood/],
-    [{ body: '{"bdy": 1}' }, 'bad request', /^grpc: the body is no test\.TestRequest: .*"bdy"/],
-    [{ body: '{' }, 'bad request', /^grpc: the body is no test\.TestRequest: /],
+    [{ body: '{"bdy": 1}' }, 'bad request', /^grpc: the body is not a valid test\.TestRequest: .*"bdy"/],
+    [{ body: '{' }, 'bad request', /^grpc: the body is not a valid test\.TestRequest: /],
   ];
   for (const [config, reason, text] of cases) {
     const ending = await run(clients, grpcTask('Test', config));

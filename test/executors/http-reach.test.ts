@@ -106,7 +106,7 @@ for (const [what, text] of [
     const unread = await call({ expectBody: 'bye' });
 
     assert.equal(ending.outcome, 'succeeded');
-    assert.match(textOf(ending), /^http: the rest of the answer is left out, since it cannot be unpacked: /m);
+    assert.match(textOf(ending), /^http: the rest of the response is omitted because it cannot be decompressed: /m);
     assert.deepEqual(
       [unexpected.reason, unread.reason],
       ['status 200, expected 201', 'body does not match expectBody'],

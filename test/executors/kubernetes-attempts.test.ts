@@ -58,7 +58,7 @@ test('the attempt after a lost one takes over its Job, working or done', async (
     const ending = await ended;
 
     assert.equal(ending.outcome, 'succeeded');
-    assert.match(textOf(ending), /^carillon: follows the Job job-\w+ of an earlier attempt\ndone\n$/);
+    assert.match(textOf(ending), /^carillon: following the Job job-\w+ of an earlier attempt\ndone\n$/);
     assert.equal(world.find('jobs', task).length, 1);
   }
 });

@@ -131,7 +131,7 @@ test('a refusal and a missing kubeconfig say so', async () => {
 
   // Whoever may see all namespaces hears that there is none.
   assert.match(refused, /403 .*other.* is forbidden|404 .*"other" not found/);
-  assert.match(nowhere, /no cluster is named: there is no \/missing\/config/);
+  assert.match(nowhere, /no cluster is configured: there is no \/missing\/config/);
 });
 
 test('a Job outlives a cluster that cannot answer for a while, and forgets its changes', async () => {
@@ -191,7 +191,7 @@ test('a log without end does not keep a Job that has ended', async (context) => 
 
   await follow(api, place, { write, signal: new AbortController().signal }, { logEndMs: 1_000, beginMs: 300_000 });
 
-  assert.equal(output.join(''), 'done\ncarillon: the log has no end\n');
+  assert.equal(output.join(''), 'done\ncarillon: timed out waiting for the end of the log\n');
 });
 
 test('a child finds the result of its parent in its variables', async () => {

@@ -147,7 +147,7 @@ test('each failure is named in words', async () => {
   const cases: readonly (readonly [config: Readonly<Record<string, string>>, reason: string, text: RegExp])[] = [
     [{ subject: 'nobody', mode: 'request' }, 'no answer', /^nats: nobody answers requests to nobody$/m],
     [{ subject: 'nobody', mode: 'jetstream' }, 'no answer', /^nats: no stream stores nobody$/m],
-    [{ subject: 'echo', mode: 'jetstream' }, 'not stored', /answered by something else than a stream$/m],
+    [{ subject: 'echo', mode: 'jetstream' }, 'not stored', /answered by something other than a stream$/m],
     [{ subject: 'a', url: `127.0.0.1:${away}` }, 'no connection', /^nats: 127\.0\.0\.1:\d+: connection refused/],
     [{ subject: 'a', url: `127.0.0.1:${server.port}` }, 'no connection', /authorization/i],
     [

@@ -65,7 +65,7 @@ test('an HTTP job names the address that did not answer in time', async (context
   const ending = await run(http, taskOf({ method: 'GET', url, timeout: '1' }, { executor: 'http' }));
 
   assert.equal(ending.outcome, 'timed-out');
-  assert.equal(textOf(ending), `http: GET ${url}: no whole answer within 1 s\n`);
+  assert.equal(textOf(ending), `http: GET ${url}: no complete response within 1 s\n`);
 });
 
 test('an error tells its causes, each once', () => {

@@ -72,14 +72,14 @@ export function testShell(launcher: LauncherName): void {
 
     assert.equal(ending.outcome, 'failed');
     assert.equal(ending.reason, 'not started');
-    assert.match(textOf(ending), /cannot start no-such-program: no such file, nor on the PATH/);
+    assert.match(textOf(ending), /cannot start no-such-program: no such file, and not found in PATH/);
     assert.match(textOf(elsewhere), /cannot start \.\/no-such-program in \/.+: no such file/);
   });
 
   const scripts: readonly { readonly text: string; readonly mode?: number; readonly fault: RegExp }[] = [
-    { text: '#!/bin/sh\r\necho hi\r\n', fault: /script has Windows line ends \(CR LF\): save it with LF alone$/m },
-    { text: '#!/no/such/sh\necho hi\n', fault: /script needs \/no\/such\/sh, which is not there$/m },
-    { text: '#!/bin/sh\necho hi\n', mode: 0o644, fault: /script may not be executed: chmod \+x allows it$/m },
+    { text: '#!/bin/sh\r\necho hi\r\n', fault: /script has Windows line endings \(CRLF\): convert it to LF$/m },
+    { text: '#!/no/such/sh\necho hi\n', fault: /script needs \/no\/such\/sh, which does not exist$/m },
+    { text: '#!/bin/sh\necho hi\n', mode: 0o644, fault: /script is not executable: run chmod \+x on it$/m },
   ];
   for (const [number, { text, mode = 0o755, fault }] of scripts.entries()) {
     test(`a script that cannot be started is told why: ${JSON.stringify(text)}, ${mode.toString(8)}`, async () => {
@@ -274,7 +274,7 @@ export function testShell(launcher: LauncherName): void {
       return [Buffer.from(output).toString(), result];
     };
     const note = (line: string) =>
-      `carillon: the report has a line that does not count: ${line}: it must begin with one of progress=, result=, error=, retry=\n`;
+      `carillon: ignored a line in the report: ${line}: it must start with one of progress=, result=, error=, retry=\n`;
 
     assert.deepEqual(await outputOf('reslut=3'), [note('reslut=3'), null]);
     assert.deepEqual(await outputOf('result=3', 'Progress=40'), [note('Progress=40'), '"3\\nProgress=40"']);

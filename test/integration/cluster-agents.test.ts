@@ -162,7 +162,7 @@ describe('agents that are gone', { concurrency: true }, () => {
       const sinceMs = performance.now();
       const { error } = await cluster.stop('f1');
       t.diagnostic(`it stopped in ${Math.round(performance.now() - sinceMs)} ms`);
-      if (!error.includes('no leader has confirmed')) return true;
+      if (!error.includes('no leader confirmed')) return true;
       // The leader had 1.5 s for it, and its machine none for the leader.
       await cluster.startAgent('f1');
       await untilAlive('f1');

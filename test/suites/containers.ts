@@ -64,7 +64,7 @@ export function containerSuite(name: string, socket: () => string): void {
 
       assert.deepEqual([done.outcome, done.result, textOf(done)], ['succeeded', '{"id":12345678901234567890}', '']);
       assert.deepEqual([failed.outcome, failed.reason, failed.retryInMs], ['failed', 'no customer', null]);
-      assert.match(textOf(typo), /does not count: reslut=8: it must begin with one of progress=/);
+      assert.match(textOf(typo), /ignored a line in the report: reslut=8: it must start with one of progress=/);
     });
 
     test('a stopped container is removed, though it does not heed TERM', async () => {

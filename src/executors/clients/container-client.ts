@@ -93,7 +93,7 @@ async function exitCodeOf(
     try {
       if (awaySinceMs !== undefined) {
         output = await attach(engine, id, context);
-        context.log('carillon: the container engine was away, and output may be missing');
+        context.log('carillon: the container engine was unreachable, so some output may be missing');
         awaySinceMs = undefined;
       }
       const { body } = mustBe(await engine.ask('POST', `/containers/${id}/wait`), 'lost');

@@ -94,7 +94,7 @@ function reflectionBy(call: Call): AskReflection {
       const reason = failure.code === status.UNAVAILABLE ? 'no connection' : 'no reflection';
       throw new AttemptFailure(reason, `grpc: ${codeText(failure.code)}: ${failure.details}`);
     }
-    throw new AttemptFailure('no reflection', 'grpc: the server has no reflection service: switch it on there');
+    throw new AttemptFailure('no reflection', 'grpc: the server has no reflection service: enable it on the server');
   };
 }
 
@@ -116,7 +116,7 @@ function requestOf({ input }: DescMethod, registry: FileRegistry, body: string):
   try {
     return toBinary(input, fromJson(input, body.trim() === '' ? {} : JSON.parse(body), { registry }));
   } catch (error) {
-    throw new AttemptFailure('bad request', `grpc: the body is no ${input.typeName}: ${messageOf(error)}`);
+    throw new AttemptFailure('bad request', `grpc: the body is not a valid ${input.typeName}: ${messageOf(error)}`);
   }
 }
 

@@ -34,7 +34,7 @@ export async function describeService(ask: AskReflection, service: string): Prom
   // Some servers send imported files unprompted; others do not.
   for (let name = missingOf(files); name !== undefined; name = missingOf(files)) {
     const isKnown = files.size < FILES_MAX && (await add(FILE_BY_NAME, name)) && files.has(name);
-    if (!isKnown) throw new Error(`the reflection service does not give ${name}, which ${service} needs`);
+    if (!isKnown) throw new Error(`the reflection service does not provide ${name}, which ${service} needs`);
   }
   const all = create(FileDescriptorProtoSchema, { name: 'all', dependency: [...files.keys()] });
   return createFileRegistry(all, (name) => files.get(name));

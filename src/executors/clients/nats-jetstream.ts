@@ -34,7 +34,7 @@ export async function store(connection: NatsConnection, storing: Storing, contex
   if (error !== undefined)
     throw new AttemptFailure('not stored', `nats: ${subject} was not stored: ${error.description}`);
   if (stream === undefined)
-    throw new AttemptFailure('not stored', `nats: ${subject} was answered by something else than a stream`);
+    throw new AttemptFailure('not stored', `nats: ${subject} was answered by something other than a stream`);
   log(`${duplicate === true ? 'an earlier attempt was stored' : 'stored'} in stream ${stream} as message ${seq}`);
 }
 

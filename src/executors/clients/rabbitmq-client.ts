@@ -16,7 +16,9 @@ export async function run(options: Options, context: ClientContext): Promise<voi
   } catch (error) {
     const isTransient = !options['queue.durable'] && !options['queue.exclusive'];
     if (!isTransient || !DURABLE_ONLY.test(messageOf(error))) throw error;
-    context.log(`queue ${options['queue.name']} is durable, since the server has or makes no other`);
+    context.log(
+      `queue ${options['queue.name']} is durable, because it already exists that way or the server requires it`,
+    );
     await send({ ...options, 'queue.durable': true }, context);
   }
 }

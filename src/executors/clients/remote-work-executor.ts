@@ -60,7 +60,7 @@ export class RemoteWorkExecutor implements Executor {
   cancel(execution: string, graceMs: number): void {
     if (!this.#isLeaving) return this.#options.clients.cancel(execution, graceMs);
     const tail = new Tail(Number.POSITIVE_INFINITY);
-    tail.write(Buffer.from('carillon: the node stops, and the next attempt goes on with this work\n'));
+    tail.write(Buffer.from('carillon: the node is stopping; the next attempt will take over this work\n'));
     queueMicrotask(() => this.#end(execution, endingOf(tail, { outcome: 'cancelled', reason: '' })));
   }
 

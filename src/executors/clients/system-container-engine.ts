@@ -94,7 +94,7 @@ export class ContainerEngine {
     const text =
       host === undefined
         ? 'this node has no Docker and no Podman'
-        : `DOCKER_HOST ${host} is no socket, as in unix:///run/docker.sock, and no host, as in tcp://host:2375`;
+        : `DOCKER_HOST ${host} is neither an existing socket (unix:///run/docker.sock) nor a host (tcp://host:2375)`;
     throw new AttemptFailure('no container engine', `container: ${text}`);
   }
 

@@ -24,7 +24,7 @@ export function findCluster({ kubeconfig, context }: { readonly kubeconfig: stri
     if (server === undefined) throw new Error(`${named} has no context ${config.getCurrentContext() || '(current)'}`);
     return { config, server: new URL(server) };
   } catch (error) {
-    throw new AttemptFailure('no cluster', `kubernetes: no cluster is named: ${messageOf(error)}`);
+    throw new AttemptFailure('no cluster', `kubernetes: no cluster is configured: ${messageOf(error)}`);
   }
 }
 

@@ -66,7 +66,8 @@ export async function follow(
         await obstacles.look(job, pods.all);
         continue;
       }
-      if (!(await isDoneWithin(limits.logEndMs, signal, reads))) write('carillon: the log has no end\n');
+      if (!(await isDoneWithin(limits.logEndMs, signal, reads)))
+        write('carillon: timed out waiting for the end of the log\n');
       return endAsReported(reportOf(job, pods.all), failureOf(end, signal), write);
     }
   } finally {

@@ -56,11 +56,11 @@ export class AttemptJobs {
       );
       const going = jobs.find((job) => doesSame(job.metadata.labels, options) && isOfUse(job));
       if (going !== undefined) {
-        write(`carillon: follows the Job ${going.metadata.name} of an earlier attempt\n`);
+        write(`carillon: following the Job ${going.metadata.name} of an earlier attempt\n`);
         return going.metadata.name;
       }
       if (await this.#areGone(jobs)) return undefined;
-      if (isFirst) write('carillon: waits until the pods of an earlier attempt are gone\n');
+      if (isFirst) write('carillon: waiting until the pods of an earlier attempt are gone\n');
       if (signal.aborted) throw new AttemptFailure('stopped');
       if (performance.now() > untilMs) throw new AttemptFailure('the pods of an earlier attempt do not end');
       await pause(LOOK_MS, undefined, { signal }).catch(() => {});

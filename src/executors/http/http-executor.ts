@@ -165,7 +165,7 @@ class Exchange {
       this.#bodyBytes += bytes.length;
       if (this.#options.bodyPattern !== null || this.#options.isResult) this.#bodyStart.write(bytes);
       if (this.#bodyBytes > BODY_BYTES_MAX) {
-        this.#say(`\nhttp: the response goes on behind ${BODY_BYTES_MAX} bytes; the rest was not read\n`);
+        this.#say(`\nhttp: the response is longer than ${BODY_BYTES_MAX} bytes; the rest was not read\n`);
         this.#judge(status);
         response.destroy();
       }
@@ -203,7 +203,7 @@ class Exchange {
     if (this.#isOver || request !== this.#request) return;
     if (this.#isCancelled) return this.#end('cancelled', '');
     if (this.#deadline.aborted) {
-      this.#sayFault(`no whole answer within ${this.#options.timeoutMs / 1_000} s`);
+      this.#sayFault(`no complete response within ${this.#options.timeoutMs / 1_000} s`);
       return this.#end('timed-out', `time limit of ${this.#options.timeoutMs} ms`);
     }
     // The response is complete; the error concerns only the connection or trailing bytes.
@@ -219,7 +219,7 @@ class Exchange {
   /** The response cannot be decompressed. The request did complete, so its status decides the outcome. */
   #onPacked(status: number, error: Error): void {
     if (this.#isOver) return;
-    this.#say(`\nhttp: the rest of the answer is left out, since it cannot be unpacked: ${messageOf(error)}\n`);
+    this.#say(`\nhttp: the rest of the response is omitted because it cannot be decompressed: ${messageOf(error)}\n`);
     this.#judge(status);
   }
 

@@ -16,12 +16,12 @@ export const ASKS_MAX = 10;
 /** `asks` is the number of requests made, including this one. `first` is the original URL. */
 export function nextAsk(ask: Ask, first: URL, asks: number, status: number, location: string | undefined): Next {
   if (!REDIRECTS.has(status) || location === undefined || location === '') return { type: 'answer' };
-  if (asks >= ASKS_MAX) return { type: 'fault', text: `stopped after ${ASKS_MAX} requests, each sent on to another` };
+  if (asks >= ASKS_MAX) return { type: 'fault', text: `stopped after ${ASKS_MAX} requests: too many redirects` };
   const url = URL.canParse(location, ask.url.href) ? new URL(location, ask.url) : undefined;
   if (url === undefined || (url.protocol !== 'http:' && url.protocol !== 'https:')) {
     return {
       type: 'fault',
-      text: `was sent on to ${JSON.stringify(location.slice(0, 200))}, which is no HTTP address`,
+      text: `was redirected to ${JSON.stringify(location.slice(0, 200))}, which is not an HTTP URL`,
     };
   }
   const keepsBody = REDIRECTS_WITH_BODY.has(status);

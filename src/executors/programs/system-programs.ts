@@ -36,7 +36,7 @@ function manifestsIn(folder: string, log: Log): readonly string[] {
   try {
     const files = readdirSync(folder).filter((file) => file.endsWith('.json'));
     if (files.length > PROGRAMS_MAX)
-      log.error(`${folder}: only the first ${PROGRAMS_MAX} of ${files.length} executors count`);
+      log.error(`${folder}: only the first ${PROGRAMS_MAX} of ${files.length} executors are loaded`);
     return files.sort().slice(0, PROGRAMS_MAX);
   } catch (error) {
     log.error(`--executors-dir ${folder} cannot be read: ${messageOf(error)}`);

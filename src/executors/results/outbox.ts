@@ -125,7 +125,7 @@ export class Outbox {
   #doubt(execution: string, sinceMs: number): void {
     const { clock } = this.#context;
     if (clock.monotonic() - sinceMs < FORGOTTEN_MS) return;
-    this.#log.warn('the servers have forgotten a result that they had: were they restored from a backup?', {
+    this.#log.warn('the servers have forgotten a committed result: were they restored from a backup?', {
       execution,
     });
     this.owe(lostFinish({ execution, startedAtMs: null }, 'the servers have forgotten its result', clock.now()));
@@ -160,7 +160,7 @@ export class Outbox {
       this.#release(execution);
       count += 1;
     }
-    if (count > 0) this.#context.log.warn('the outbox is full: outputs stay with one server only', { count });
+    if (count > 0) this.#context.log.warn('the outbox is full: some outputs are stored on only one server', { count });
     return !this.#isFull;
   }
 
@@ -280,7 +280,7 @@ export class Outbox {
       // Tails that are not durable yet are still in memory.
       const bytes = writes.peek(tailKey(execution)) ?? storage.get(tailKey(execution));
       if (bytes === undefined) {
-        this.#log.warn('the disk has lost an output that no server has', { execution });
+        this.#log.warn('an output is missing from the disk and no server has a copy', { execution });
         this.#tails.delete(execution);
         this.#settle(execution);
         continue;

@@ -148,7 +148,7 @@ class OutputActor implements Actor<OutputMessage, OutputAnswer> {
     this.#search.arrived(execution, bytes);
     if (this.#pendingBytes + bytes.length > PENDING_BYTES_MAX) {
       // The disk is falling behind. The node keeps the tail and resends it.
-      this.#context.log.warn('output store is behind: a tail is left to its node for now', { execution });
+      this.#context.log.warn('output store is behind: the node will resend this output later', { execution });
       return;
     }
     this.#pending.set(execution, { node, bytes });

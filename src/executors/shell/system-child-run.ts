@@ -273,7 +273,7 @@ export class ChildRun implements LaunchListener {
 
   #giveUp(): void {
     const who = namesOf(this.#survivors) || 'a process that cannot be found and holds the output open';
-    this.#note(`left behind, since KILL did not end it: ${who}`);
+    this.#note(`left behind, still running after KILL: ${who}`);
     this.#end(this.#exit ?? { exitCode: null, signal: 'SIGKILL' });
   }
 

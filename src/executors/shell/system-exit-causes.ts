@@ -24,9 +24,9 @@ export function kernelKills(read: (path: string) => string = (path) => readFileS
 
 /** Explains the shell's exit codes 126 and 127. */
 export function notStartedText(exitCode: number, { user, directory, environment }: ChildCommand): string {
-  const what = exitCode === 127 ? 'a command was not found' : 'a command may not be executed';
+  const what = exitCode === 127 ? 'a command was not found' : 'a command is not executable';
   const where = `as ${user || ownName()} in ${directory || process.cwd()}`;
-  return `exit status ${exitCode} mostly says that ${what}: the job ran ${where}, with PATH=${environment['PATH'] ?? ''}`;
+  return `exit status ${exitCode} usually means that ${what}: the job ran ${where}, with PATH=${environment['PATH'] ?? ''}`;
 }
 
 function ownName(): string {

@@ -78,7 +78,7 @@ const SHELLS: readonly (readonly string[])[] = [
   ['zsh', '--emulate', 'sh'],
 ];
 const NO_PIPEFAIL =
-  'shell: pipefail: no shell of this node knows it (tried sh, bash, busybox, ksh and zsh): install bash, or put the job without pipefail';
+  'shell: pipefail: no shell on this node supports it (tried sh, bash, busybox, ksh and zsh): install bash, or turn off pipefail for the job';
 const PROBE_MS = 5_000;
 
 function knowsPipefail([program = '', ...rest]: readonly string[]): boolean {

@@ -23,8 +23,8 @@ export async function findOlderHosts(folder: string, log: Log): Promise<readonly
       const socket = await connectTo(folder, name);
       if (socket === null) return null;
       const host = new OlderHost(socket);
-      if (await tellingSlow({ clock, log }, 'what its earlier start has left running', host.hasAnswered)) return host;
-      log.warn('what an earlier start of this node has left running does not answer: it is lost', { socket: name });
+      if (await tellingSlow({ clock, log }, 'the jobs left running before the restart', host.hasAnswered)) return host;
+      log.warn('a run host from before the restart is not responding: its runs are lost', { socket: name });
       return null;
     }),
   );

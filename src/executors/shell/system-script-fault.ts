@@ -24,10 +24,10 @@ function faultOf(file: string): string | undefined {
   const line = firstLineOf(file) ?? '';
   const [, interpreter] = /^#!\s*(\S+)/.exec(line) ?? [];
   const isMeantToRun = interpreter !== undefined || isExecutable(file);
-  if (isMeantToRun && /^[\t -~]*\r$/.test(line)) return 'has Windows line ends (CR LF): save it with LF alone';
+  if (isMeantToRun && /^[\t -~]*\r$/.test(line)) return 'has Windows line endings (CRLF): convert it to LF';
   if (interpreter === undefined) return undefined;
-  if (!existsSync(interpreter)) return `needs ${interpreter}, which is not there`;
-  return isExecutable(file) ? undefined : 'may not be executed: chmod +x allows it';
+  if (!existsSync(interpreter)) return `needs ${interpreter}, which does not exist`;
+  return isExecutable(file) ? undefined : 'is not executable: run chmod +x on it';
 }
 
 /** Returns undefined for anything but a readable regular file. */

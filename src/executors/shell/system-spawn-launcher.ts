@@ -92,10 +92,11 @@ function describe(error: Pick<NodeJS.ErrnoException, 'code' | 'message'>, comman
   const [program] = command.words;
   const fault = scriptFault([program], command.directory);
   if (fault !== undefined) return `shell: not started: ${fault}`;
-  if (error.code === 'ENOEXEC') return `shell: cannot start ${program}: a script begins with a line such as #!/bin/sh`;
+  if (error.code === 'ENOEXEC')
+    return `shell: cannot start ${program}: a script must start with a line such as #!/bin/sh`;
   if (error.code === 'ENOENT' && command.directory !== '') {
     return `shell: cannot start ${program} in ${command.directory}: no such file or directory`;
   }
-  if (error.code === 'ENOENT') return `shell: cannot start ${program}: no such file, nor on the PATH`;
+  if (error.code === 'ENOENT') return `shell: cannot start ${program}: no such file, and not found in PATH`;
   return `shell: cannot start ${program}: ${error.message}`;
 }
