@@ -8,7 +8,7 @@
  *   const { state } = await carillon.run('report');
  *   await carillon.close();
  *
- * `connection.ts` retries requests (`patience.ts`) and resumes event streams (`unbroken.ts`) over either transport
+ * `connection.ts` retries requests and resumes event streams (`patience.ts`) over either transport
  * (`http-client.ts`, `nats-client.ts`). The CLI uses the same modules. Types are derived from the operations table
  * (`typed-call.ts`), so a new operation needs no change here.
  */

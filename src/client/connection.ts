@@ -7,7 +7,7 @@ import { CodedError } from '../base/errors.ts';
 import { isFinished } from '../jobs/run.ts';
 import { type Ask, accepted, type Client, parseItems, RUN_TIMEOUT, warningOf } from './client.ts';
 import { askList, everyItem } from './pages.ts';
-import { Patience, patient } from './patience.ts';
+import { Patience, patient, unbroken } from './patience.ts';
 import { lookUntilEnded } from './run-end.ts';
 import {
   type AnswerOf,
@@ -19,7 +19,6 @@ import {
   type ListName,
   writeCall,
 } from './typed-call.ts';
-import { unbroken } from './unbroken.ts';
 import { type Work, Worker, type WorkOptions } from './worker.ts';
 
 /** Most runs finish within the first request. */
@@ -148,7 +147,7 @@ export class Connection {
   };
 
   async *#follow<Name extends 'logs' | 'events'>(operation: Name, call: CallOf<Name>): AsyncGenerator<AnswerOf<Name>> {
-    const following = { client: this.#client, patience: this.#patience(), isSure: true };
+    const following = { client: this.#client, patience: this.#patience(), retriesFirstEvent: true };
     // Skip keep-alives, which arrive as events over NATS.
     for await (const { text } of unbroken(following, writeCall(operation, call)))
       if (!text.startsWith('{"type":"waiting"')) yield JSON.parse(text) as AnswerOf<Name>;

@@ -1,6 +1,7 @@
+/** Retries requests and resumes event streams across a server restart or a leader change. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { CodedError } from '../base/errors.ts';
-import { type Ask, isOfOneRequest } from './client.ts';
+import { type Ask, type Client, type ClientCall, type ClientEvent, isOfOneRequest } from './client.ts';
 
 /** How long to keep retrying: enough for a server to restart. */
 const BROKEN_MS_MAX = 30_000;
@@ -72,4 +73,39 @@ export function patient(ask: Ask, patience: Patience): Ask {
       }
     }
   };
+}
+
+interface Following {
+  readonly client: Pick<Client, 'events'>;
+  readonly patience: Patience;
+  /** Also retry failures before the first event. By default they are thrown. */
+  readonly retriesFirstEvent?: boolean;
+}
+
+/** Yields each event of a stream once, reconnecting and resuming if the connection drops or the server stops. */
+export async function* unbroken(
+  { client, patience, retriesFirstEvent = false }: Following,
+  call: ClientCall,
+): AsyncGenerator<ClientEvent> {
+  let from = '';
+  let hasBegun = false;
+  for (;;) {
+    let failure: unknown = new CodedError('no-leader', 'the server stops: ask another one');
+    try {
+      const place = from === '' || call.operation !== 'logs' ? {} : { from };
+      for await (const event of client.events({ ...call, query: { ...call.query, ...place } })) {
+        if (event.id !== '') from = event.id;
+        // Every connection starts with a `run` event; yield only the first.
+        const isKnown = hasBegun && event.text.startsWith('{"type":"run"');
+        hasBegun = true;
+        patience.heard();
+        if (!isKnown) yield event;
+        if (event.text.startsWith('{"type":"end"')) return;
+      }
+    } catch (cause) {
+      if (!hasBegun && !retriesFirstEvent) throw cause;
+      failure = cause;
+    }
+    await patience.wait(failure);
+  }
 }

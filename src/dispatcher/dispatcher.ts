@@ -197,8 +197,8 @@ export class Dispatcher implements Dispatching<FromNode> {
 
   /** Polls the liveness of all nodes, since a node that goes silent triggers no event. */
   #seeAll(): void {
-    const news = this.#leader.picture.roster.rows.filter(({ node }) => this.#isNews(node));
-    if (news.length > 0) this.#leader.fillSlots();
+    const changed = this.#leader.picture.roster.rows.filter(({ node }) => this.#isNews(node));
+    if (changed.length > 0) this.#leader.fillSlots();
   }
 
   /** Updates a node's liveness in the leader's cache. Returns true if it changed. */
@@ -248,9 +248,9 @@ export class Dispatcher implements Dispatching<FromNode> {
 
   /** Handles an order that reached no subscriber: executions that certainly did not start can be reassigned. */
   #takeBack(node: string, executions: readonly string[]): void {
-    this.#sessions.unheard(node);
+    this.#sessions.unreachable(node);
     this.#see(node);
-    for (const execution of this.#orders.unheard(executions)) this.#refuse(execution);
+    for (const execution of this.#orders.undelivered(executions)) this.#refuse(execution);
     this.#flushSoon();
   }
 
@@ -276,9 +276,9 @@ export class Dispatcher implements Dispatching<FromNode> {
   #noteShortage(): void {
     const { shortage: noted = null } = this.#options.state.meta;
     this.#shortages.report(noted);
-    const news = this.#shortages.news(noted);
-    if (news === undefined) return;
-    this.#leader.propose({ type: 'note-shortage', nowMs: this.#leader.nowMs, shortage: news });
+    const changed = this.#shortages.update(noted);
+    if (changed === undefined) return;
+    this.#leader.propose({ type: 'note-shortage', nowMs: this.#leader.nowMs, shortage: changed });
   }
 
   #confirmed(askedMs: number, outcome: AskOutcome<RaftAnswer>): void {
@@ -299,7 +299,7 @@ export class Dispatcher implements Dispatching<FromNode> {
   /** Transfers leadership if this server's disk is nearly full. If that fails, the next review tries again. */
   #spareLeader(): void {
     const { node, log } = this.#options;
-    const heir = this.#shortages.heirOf(node);
+    const heir = this.#shortages.successorOf(node);
     if (heir === undefined) return;
     log.warn('the disk of this server is nearly full: it hands its leadership to one that has room', {
       peer: this.#sessions.row(heir)?.name ?? heir,
@@ -338,7 +338,7 @@ export class Dispatcher implements Dispatching<FromNode> {
       const node = picture.roster.row(row.node);
       const abandoned = abandonedFinish(state, { execution, session: row.session, node, present }, nowMs);
       const rows = rowsOf(state, execution);
-      if (this.#orders.isUnheard(execution)) this.#refuse(execution);
+      if (this.#orders.isUndelivered(execution)) this.#refuse(execution);
       else if (abandoned !== null) this.#finishes.take(null, abandoned);
       else if (node?.isOpen !== true) continue;
       else if (rows !== undefined && (rows.run.isStopped === true || this.#leader.isBlackout(rows.job.uid)))

@@ -198,7 +198,7 @@ export function rowsOf(state: State, execution: string): ExecutionRows | undefin
   return { row, run, job, attempt };
 }
 
-type Order = 'new' | 'sent' | 'unheard';
+type Order = 'new' | 'sent' | 'undelivered';
 
 /**
  * Tracks the executions that certainly never started because their order reached no subscriber, which the transport
@@ -221,7 +221,7 @@ export class Orders {
   send(executions: readonly string[]): readonly string[] {
     return executions.filter((execution) => {
       const order = this.#orders.get(execution);
-      if (order === 'unheard') return false;
+      if (order === 'undelivered') return false;
       // Stop tracking an order that is sent twice, since either copy may have arrived.
       if (order === 'new') this.#orders.set(execution, 'sent');
       else this.#orders.delete(execution);
@@ -230,16 +230,16 @@ export class Orders {
   }
 
   /** Records that an order reached no subscriber. Returns the executions that certainly did not start. */
-  unheard(executions: readonly string[]): readonly string[] {
+  undelivered(executions: readonly string[]): readonly string[] {
     return executions.filter((execution) => {
       if (this.#orders.get(execution) !== 'sent') return false;
-      this.#orders.set(execution, 'unheard');
+      this.#orders.set(execution, 'undelivered');
       return true;
     });
   }
 
-  isUnheard(execution: string): boolean {
-    return this.#orders.get(execution) === 'unheard';
+  isUndelivered(execution: string): boolean {
+    return this.#orders.get(execution) === 'undelivered';
   }
 
   ended(execution: string): void {

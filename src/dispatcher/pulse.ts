@@ -52,7 +52,7 @@ export class Pulse {
   }
 
   /** Marks a node as not live. Only the timeout can declare it down. */
-  unheard(node: string): void {
+  unreachable(node: string): void {
     if (this.#heardMs.has(node)) this.#unheard.add(node);
   }
 

@@ -181,8 +181,8 @@ export class Sessions {
   }
 
   /** Assigns no more work to a node that had no subscriber, until it is heard from again. */
-  unheard(node: string): void {
-    this.#pulse.unheard(node);
+  unreachable(node: string): void {
+    this.#pulse.unreachable(node);
   }
 
   /** Whether the node can take work. */

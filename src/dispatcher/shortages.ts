@@ -55,7 +55,7 @@ export class Shortages {
    * If the leader's disk is nearly full, returns a voter with enough space to take over. Otherwise, or if there is
    * none, returns undefined, so two full servers never pass leadership back and forth.
    */
-  heirOf(leader: string): string | undefined {
+  successorOf(leader: string): string | undefined {
     const { clock, voters } = this.#options;
     if (this.#heard.get(leader)?.shortage?.isScarce !== true) return undefined;
     const sinceMs = clock.monotonic() - HEIR_HEARD_MS;
@@ -66,7 +66,7 @@ export class Shortages {
   }
 
   /** Returns the status that should replace `noted`, or undefined if there is no change. */
-  news(noted: ClusterShortage | null): ClusterShortage | null | undefined {
+  update(noted: ClusterShortage | null): ClusterShortage | null | undefined {
     const found = this.#find();
     return found === undefined || isSameShortage(found, noted) ? undefined : found;
   }

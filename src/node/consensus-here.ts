@@ -6,9 +6,8 @@ import type { BackendMessage } from '../api/backend/change-feed.ts';
 import type { Transport } from '../cluster/transport.ts';
 import type { MessengerRef } from '../messages/messenger-actor.ts';
 import { startConsensus } from './consensus.ts';
-import type { PlacedConsensus, Platform } from './platform.ts';
+import { type PlacedConsensus, type Platform, transferLeadership } from './platform.ts';
 import type { Self, Timing } from './self.ts';
-import { transferLeadership } from './transfer-leadership.ts';
 import type { Work } from './work.ts';
 
 export async function startConsensusHere(

@@ -15,9 +15,8 @@ import type { Disk } from '../store/disk.ts';
 import type { Storage } from '../store/storage.ts';
 import { ENTRY, THREAD, takeEarlyWorker } from './consensus-worker.ts';
 import type { NatsWay } from './nats-wires.ts';
-import type { PlacedConsensus, Platform } from './platform.ts';
+import { type PlacedConsensus, type Platform, transferLeadership } from './platform.ts';
 import type { Self, Timing } from './self.ts';
-import { transferLeadership } from './transfer-leadership.ts';
 
 export interface ConsensusThreadConfig {
   readonly self: Self;

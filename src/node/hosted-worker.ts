@@ -149,7 +149,7 @@ export class HostedWorker {
   }
 
   /** Returns the attempts in the request that are unknown here, and so may have come from another server. */
-  strangers({ runs }: WorkerCall): readonly string[] {
+  unknownAttempts({ runs }: WorkerCall): readonly string[] {
     const known = [this.#runs, this.#owed, this.#acknowledged];
     return runs.flatMap(({ execution }) => (known.some((some) => some.has(execution)) ? [] : [execution]));
   }
@@ -283,9 +283,8 @@ export class HostedWorker {
     if (this.#isLeaving) return;
     this.#isLeaving = true;
     this.#wake();
-    const work = { executor: this.#executor, output: null, outputStorage: null, workers: null };
-    const ending = { stateActor: null, onEnding() {} };
-    void drain({ ...ending, work, clock: this.#options.clock, timeoutMs: DRAIN_MS_MAX }).then(() => this.drop());
+    const options = { executor: this.#executor, stateActor: null, onEnding() {} };
+    void drain({ ...options, clock: this.#options.clock, timeoutMs: DRAIN_MS_MAX }).then(() => this.drop());
   }
 }
 

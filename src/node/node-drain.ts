@@ -4,10 +4,11 @@
  *   start nothing new, wait for running attempts ─► drain timeout: TERM, grace, KILL ─► deliver results ─► leave
  *                                                    └ on a restart: attempts that can outlive the node do, and it keeps its session
  */
+import type { ActorRef } from '../actors/actor.ts';
 import { askPromise } from '../actors/ask.ts';
 import { type Clock, pauseOn } from '../base/time.ts';
+import type { ExecutorAnswer, ExecutorMessage } from '../executors/executor-message.ts';
 import type { Consensus } from './consensus.ts';
-import type { Work } from './work.ts';
 
 const OUTBOX_LOOK_MS = 20;
 /** Time for the leader to acknowledge the last results, and for a server to store their output. */
@@ -16,8 +17,10 @@ const DELIVERY_MS = 3_000;
 const LEAVE_MS = 2_000;
 const STORED_MS = 2_000;
 
+type ExecutorRef = ActorRef<ExecutorMessage, ExecutorAnswer>;
+
 export interface DrainOptions {
-  readonly work: Work;
+  readonly executor: ExecutorRef;
   /** Null on an agent. */
   readonly stateActor: Consensus['stateActor'] | null;
   readonly clock: Clock;
@@ -31,8 +34,7 @@ export interface DrainOptions {
 
 /** See `RunningNode.drain`. */
 export async function drain(options: DrainOptions): Promise<boolean> {
-  const { work, stateActor, clock, timeoutMs, isRestart, onEnding } = options;
-  const { executor } = work;
+  const { executor, stateActor, clock, timeoutMs, isRestart, onEnding } = options;
   const untilMs = clock.monotonic() + timeoutMs;
   let hasEnded = await isAtRest(executor, timeoutMs);
   const left = !hasEnded && isRestart ? await leaveWork(executor) : { count: 0, running: 1 };
@@ -52,18 +54,18 @@ export async function drain(options: DrainOptions): Promise<boolean> {
 }
 
 /** Returns whether all running attempts finished within the timeout. */
-async function isAtRest(executor: Work['executor'], timeoutMs: number): Promise<boolean> {
+async function isAtRest(executor: ExecutorRef, timeoutMs: number): Promise<boolean> {
   return (await askPromise(executor, { type: 'drain' }, timeoutMs)).type === 'answer';
 }
 
 /** Detaches executions that can outlive the node. Returns their `count`, and how many others are `running`. */
-async function leaveWork(executor: Work['executor']): Promise<{ readonly count: number; readonly running: number }> {
+async function leaveWork(executor: ExecutorRef): Promise<{ readonly count: number; readonly running: number }> {
   const left = await askPromise(executor, { type: 'leave-running' }, DELIVERY_MS);
   return left.type === 'answer' && left.answer.type === 'left-running' ? left.answer : { count: 0, running: 1 };
 }
 
 /** Waits until every result is acknowledged by a committed entry and its output is stored on a server. */
-async function isDelivered(executor: Work['executor'], clock: Clock, untilMs: number): Promise<boolean> {
+async function isDelivered(executor: ExecutorRef, clock: Clock, untilMs: number): Promise<boolean> {
   while (clock.monotonic() < untilMs) {
     const seen = await askPromise(executor, { type: 'inspect' }, DELIVERY_MS);
     if (seen.type === 'failed') return false;

@@ -125,7 +125,7 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     async drain(timeoutMs, onEnding = () => {}, isRestart = false) {
       if (server !== null) server.isDraining = true;
       const stateActor = consensus?.stateActor ?? null;
-      const isDrained = await drain({ work, stateActor, clock, timeoutMs, isRestart, onEnding });
+      const isDrained = await drain({ executor: work.executor, stateActor, clock, timeoutMs, isRestart, onEnding });
       consensus?.calls.send({ type: 'let-go' });
       return isDrained;
     },

@@ -1,3 +1,5 @@
+/** What a node is started with: its configuration, and the platform that provides its clock, disk and network. */
+import { askPromise } from '../actors/ask.ts';
 import type { ActorSystem, Turns } from '../actors/system.ts';
 import type { HealthView, KnownServer } from '../api/backend/backend.ts';
 import type { Random } from '../base/random.ts';
@@ -104,4 +106,10 @@ export interface PlacedConsensus extends Pick<Consensus, 'calls' | 'scheduler' |
   /** Transfers leadership if this server is the leader. Returns the new leader, or null. */
   transfer(timeoutMs: number): Promise<string | null>;
   stop(): Promise<void>;
+}
+
+/** Returns the new leader, or null if the transfer failed. */
+export async function transferLeadership(raft: Consensus['raft'], timeoutMs: number): Promise<string | null> {
+  const outcome = await askPromise(raft, { type: 'transfer' }, timeoutMs);
+  return outcome.type === 'answer' && outcome.answer.type === 'transferred' ? outcome.answer.leader : null;
 }

@@ -65,10 +65,10 @@ export class WorkerDesk {
   async #ownWorker(node: string, call: WorkerCall, boot: number): Promise<HostedWorker | undefined> {
     const own = this.#workers.get(node);
     if (own === undefined) return undefined;
-    const strangers = own.strangers(call);
+    const unknown = own.unknownAttempts(call);
     // An active attempt from another server needs a new incarnation that resumes it; this one would tell the worker to
     // stop it.
-    const isWhole = strangers.length === 0 || (await this.#options.begun(node, strangers)).length === 0;
+    const isWhole = unknown.length === 0 || (await this.#options.begun(node, unknown)).length === 0;
     if (this.#workers.get(node) !== own) return this.#ownWorker(node, call, boot);
     if (isWhole && !own.isReplaced && own.place.boot >= boot) return own;
     own.drop();

@@ -7,10 +7,10 @@ test('what this leader has assigned and sent once, and nobody heard, has surely 
   orders.assigned('a');
   assert.deepEqual(orders.send(['a', 'b']), ['a', 'b']);
 
-  assert.deepEqual(orders.unheard(['a', 'b']), ['a']);
-  assert.deepEqual([orders.isUnheard('a'), orders.isUnheard('b')], [true, false]);
+  assert.deepEqual(orders.undelivered(['a', 'b']), ['a']);
+  assert.deepEqual([orders.isUndelivered('a'), orders.isUndelivered('b')], [true, false]);
   assert.deepEqual(orders.send(['a', 'b']), ['b']);
-  assert.deepEqual(orders.unheard(['a']), []);
+  assert.deepEqual(orders.undelivered(['a']), []);
 });
 
 test('what was sent twice may have started', () => {
@@ -19,7 +19,7 @@ test('what was sent twice may have started', () => {
   orders.send(['twice']);
   orders.send(['twice']);
 
-  assert.deepEqual(orders.unheard(['twice']), []);
+  assert.deepEqual(orders.undelivered(['twice']), []);
 });
 
 test('what has ended is forgotten, and what is open no longer since its job was deleted', () => {
@@ -28,13 +28,13 @@ test('what has ended is forgotten, and what is open no longer since its job was 
     orders.assigned(execution);
     orders.send([execution]);
   }
-  orders.unheard(['ended', 'gone', 'open']);
+  orders.undelivered(['ended', 'gone', 'open']);
 
   orders.ended('ended');
   orders.keep(new Set(['open']));
 
   assert.deepEqual(
-    ['ended', 'gone', 'open'].map((execution) => orders.isUnheard(execution)),
+    ['ended', 'gone', 'open'].map((execution) => orders.isUndelivered(execution)),
     [false, false, true],
   );
 });

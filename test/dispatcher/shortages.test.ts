@@ -53,16 +53,16 @@ test('a cluster has the room that a majority of its voters has at least', () => 
     const { clock, shortages, say } = setup(words);
     clock.advance(SETTLED_MS);
     say();
-    assert.equal(stepOf(shortages.news(null)), step, words.join());
+    assert.equal(stepOf(shortages.update(null)), step, words.join());
   }
 });
 
 test('a new leader says nothing that the next word could change', () => {
   const noted = { isScarce: true, servers: [] };
-  assert.equal(stepOf(setup(['enough', 'scarce', 'silent']).shortages.news(null)), 'nothing new');
-  assert.equal(stepOf(setup(['scarce', 'scarce', 'silent']).shortages.news(null)), 'scarce');
-  assert.equal(stepOf(setup(['enough', 'enough', 'silent']).shortages.news(noted)), 'enough');
-  assert.equal(stepOf(setup(['enough', 'silent', 'silent']).shortages.news(noted)), 'nothing new');
+  assert.equal(stepOf(setup(['enough', 'scarce', 'silent']).shortages.update(null)), 'nothing new');
+  assert.equal(stepOf(setup(['scarce', 'scarce', 'silent']).shortages.update(null)), 'scarce');
+  assert.equal(stepOf(setup(['enough', 'enough', 'silent']).shortages.update(noted)), 'enough');
+  assert.equal(stepOf(setup(['enough', 'silent', 'silent']).shortages.update(noted)), 'nothing new');
 });
 
 test('whoever was silent for long counts as dead', () => {
@@ -71,13 +71,13 @@ test('whoever was silent for long counts as dead', () => {
   shortages.hear('s1', undefined);
   shortages.hear('s3', LOW);
 
-  assert.equal(stepOf(shortages.news(null)), 'low');
+  assert.equal(stepOf(shortages.update(null)), 'low');
 });
 
 test('servers are named, and noted anew when others lack room, but not for each byte', () => {
   const { shortages } = setup(['low', 'low', 'enough']);
 
-  const news = shortages.news(null);
+  const news = shortages.update(null);
   assert.deepEqual(news, {
     isScarce: false,
     servers: [
@@ -86,15 +86,15 @@ test('servers are named, and noted anew when others lack room, but not for each 
     ],
   });
   shortages.hear('s1', { ...LOW, freeBytes: 80 * MIB });
-  assert.equal(shortages.news(news ?? null), undefined);
+  assert.equal(shortages.update(news ?? null), undefined);
   shortages.hear('s3', LOW);
 
-  assert.equal(stepOf(shortages.news(news ?? null)), 'low');
+  assert.equal(stepOf(shortages.update(news ?? null)), 'low');
 });
 
 test('the log says once what is noted, and when it is over', () => {
   const { lines, shortages } = setup(['low']);
-  const noted = shortages.news(null) ?? null;
+  const noted = shortages.update(null) ?? null;
 
   for (const said of [null, noted, noted, null, null]) shortages.report(said);
 
@@ -107,7 +107,7 @@ test('agents have no say', () => {
   const { shortages } = setup(['enough']);
   shortages.hear('a1', SCARCE);
 
-  assert.equal(shortages.news(null), undefined);
+  assert.equal(shortages.update(null), undefined);
 });
 
 test('a leader whose disk is nearly full has an heir where another server has room', () => {
@@ -121,7 +121,7 @@ test('a leader whose disk is nearly full has an heir where another server has ro
     [['scarce'], undefined],
   ];
 
-  for (const [words, heir] of cases) assert.equal(setup(words).shortages.heirOf('s1'), heir, words.join());
+  for (const [words, heir] of cases) assert.equal(setup(words).shortages.successorOf('s1'), heir, words.join());
 });
 
 test('a server that was not heard lately is no heir', () => {
@@ -129,5 +129,5 @@ test('a server that was not heard lately is no heir', () => {
 
   clock.advance(SETTLED_MS);
 
-  assert.equal(shortages.heirOf('s1'), undefined);
+  assert.equal(shortages.successorOf('s1'), undefined);
 });

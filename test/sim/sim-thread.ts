@@ -12,8 +12,7 @@ import type { Arrival, Channel, Transport } from '../../src/cluster/transport.ts
 import type { Zones } from '../../src/jobs/zone.ts';
 import { receiveArrivals } from '../../src/node/arrivals.ts';
 import { type ConsensusProbes, startConsensus } from '../../src/node/consensus.ts';
-import type { PlacedConsensus, Platform } from '../../src/node/platform.ts';
-import { transferLeadership } from '../../src/node/transfer-leadership.ts';
+import { type PlacedConsensus, type Platform, transferLeadership } from '../../src/node/platform.ts';
 import type { Disk } from '../../src/store/disk.ts';
 import type { Life, Thread } from './life.ts';
 

@@ -4,7 +4,7 @@ import type { LogEvent } from '../../api/call.ts';
 import { gapText, OutputLines } from '../../api/output-text.ts';
 import { parseExactly } from '../../base/json-parts.ts';
 import { parseItems } from '../../client/client.ts';
-import { unbroken } from '../../client/unbroken.ts';
+import { unbroken } from '../../client/patience.ts';
 import { isFinished } from '../../jobs/run.ts';
 import { exitCodeOfRun } from '../exit-codes.ts';
 import { acts, type ClientFlags, given, type Session, textOf } from './client-command.ts';
