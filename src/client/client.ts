@@ -142,8 +142,8 @@ export function faultText({ field, value, message, allowed }: Fault): string {
 function foreign({ status, header }: ClientReply, { url, names }: Target): string {
   const place = header('Location');
   if (status < 400 && place !== undefined)
-    return `${withoutSecrets(url)} answered ${status} and did nothing: it leads to ${place}; set ${names.url} to that server`;
-  return `${withoutSecrets(url)} answered ${status}, and not as Carillon does: is it another program? Set ${names.url}`;
+    return `${withoutSecrets(url)} responded with ${status}, a redirect to ${place}, and did nothing; set ${names.url} to that server`;
+  return `${withoutSecrets(url)} responded with ${status} and does not look like a Carillon server. Set ${names.url}`;
 }
 
 /** Error codes for responses from a proxy, which carry only a status. */
@@ -191,7 +191,7 @@ export function parseReply(reply: ClientReply, parse?: Parse): Readonly<Record<s
 
 export function parseItems(reply: ClientReply, parse?: Parse): readonly Readonly<Record<string, unknown>>[] {
   const value = parseAny(reply, parse);
-  if (!Array.isArray(value)) throw new CodedError('invalid', 'the server answered with something else than a list');
+  if (!Array.isArray(value)) throw new CodedError('invalid', 'the server did not respond with a list');
   return value as Readonly<Record<string, unknown>>[];
 }
 
@@ -202,15 +202,13 @@ function parseAny(reply: ClientReply, parse: Parse = JSON.parse): unknown {
   } catch {
     // Reported below.
   }
-  throw new CodedError('invalid', `the answer is not JSON (status ${reply.status}): is it a Carillon server?`);
+  throw new CodedError('invalid', `the response is not JSON (status ${reply.status}): is it a Carillon server?`);
 }
 
 /** The error for a request that never reached the server: what failed, at which address, and what to try. */
 export function unreachable({ url, names }: Target, cause: unknown, timeoutMs: number): CodedError {
   const isDistrusted = DISTRUST.has((cause as NodeJS.ErrnoException).code ?? '');
-  const advice = isDistrusted
-    ? 'name the certificate of its authority in SSL_CERT_FILE'
-    : `is a node running there? Set ${names.url}`;
+  const advice = isDistrusted ? 'set SSL_CERT_FILE to the CA certificate' : `is a node running there? Set ${names.url}`;
   const text = `cannot reach ${withoutSecrets(url)}: ${reasonOf(cause, timeoutMs)}; ${advice}`;
   return new CodedError('no-leader', text, { cause });
 }
@@ -238,11 +236,11 @@ const DISTRUST: ReadonlySet<string> = new Set([
 ]);
 
 const REASONS: ReadonlyMap<string, string> = new Map([
-  ...[...DISTRUST].map((code) => [code, 'its certificate is of an authority that is not trusted here'] as const),
+  ...[...DISTRUST].map((code) => [code, 'its certificate is signed by an untrusted CA'] as const),
   ['ECONNREFUSED', 'nothing listens there'],
-  ['ENOTFOUND', 'the host name is not known'],
-  ['EAI_AGAIN', 'the host name cannot be looked up now'],
+  ['ENOTFOUND', 'unknown host name'],
+  ['EAI_AGAIN', 'temporary DNS failure'],
   ['ECONNRESET', 'the connection was closed before the answer'],
-  ['EHOSTUNREACH', 'there is no way to that host'],
+  ['EHOSTUNREACH', 'no route to host'],
   ['EPROTO', 'it does not answer in TLS; try http:// in place of https://'],
 ]);

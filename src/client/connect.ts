@@ -79,7 +79,7 @@ function staleWarner(warn: (text: string) => void): (staleness: Staleness) => vo
 
 const NAMES: OptionNames = {
   url: 'the url of connect()',
-  cluster: 'the option cluster of connect()',
-  natsCreds: 'the option natsCreds of connect()',
-  token: 'give it to connect() as the option token',
+  cluster: 'the cluster option of connect()',
+  natsCreds: 'the natsCreds option of connect()',
+  token: 'pass it to connect() as the token option',
 };

@@ -90,7 +90,10 @@ export class Connection {
   async wait(run: string, timeoutMs = Number.POSITIVE_INFINITY): Promise<WholeRun> {
     const { run: last } = await lookUntilEnded({ ask: this.#ask }, run, timeoutMs);
     if (isFinished(last.state)) return last;
-    throw new CodedError('deadline', `run ${run} is ${last.state} after ${timeoutMs / 1_000} s, and goes on`);
+    throw new CodedError(
+      'deadline',
+      `run ${run} is still ${last.state} after ${timeoutMs / 1_000} s; it has not been cancelled`,
+    );
   }
 
   /**

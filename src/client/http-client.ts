@@ -120,11 +120,11 @@ function routeOf({ operation, name, id }: ClientCall): { readonly method: string
     const parts = path.split('/').map((part) => (part.startsWith(':') ? (part === ':id' ? id : name) : part));
     const wrong = parts.find((part, place) => place > 0 && (part === '' || part === '.' || part === '..'));
     if (wrong !== undefined)
-      throw new CodedError('invalid', `'${wrong}' is no name: say which job, run or node is meant`);
+      throw new CodedError('invalid', `'${wrong}' is not a valid name: specify a job, run or node`);
     if (!parts.includes(undefined))
       return { method, path: parts.map((part) => encodeURIComponent(part ?? '')).join('/') };
   }
-  throw new CodedError('invalid', `'${operation}' needs a name: say which job, run or node is meant`);
+  throw new CodedError('invalid', `'${operation}' requires a name: specify a job, run or node`);
 }
 
 function queryText({ operation, query = {} }: ClientCall): string {

@@ -28,9 +28,9 @@ import {
   type ClientOptions,
   type ClientReply,
   EVENTS_SILENCE_MS,
+  reportStaleness,
   unanswered,
   unreachable,
-  reportStaleness,
 } from './client.ts';
 import { findCluster, STANDARD } from './nats-cluster.ts';
 import { runAndWait, type SendOnce } from './nats-run.ts';
@@ -60,9 +60,7 @@ export async function openNatsClient(options: ClientOptions): Promise<Client> {
     return `carillon.${cluster}.api.${OPERATIONS[operation === 'ready' ? 'health' : operation].nats}`;
   };
   const tellCluster = once(() =>
-    options.note?.(
-      `asks cluster ${cluster}, the only one that answers there: ${options.names.cluster} chooses another`,
-    ),
+    options.note?.(`using cluster ${cluster}, the only one found; set ${options.names.cluster} to choose another`),
   );
   const whose = () => {
     const headers = createHeaders();
@@ -135,9 +133,9 @@ export async function openNatsClient(options: ClientOptions): Promise<Client> {
       }
     },
     download: () => {
-      const advice = `give the http:// address of a server by ${options.names.url}`;
+      const advice = `set ${options.names.url} to a server's http:// address`;
       return Promise.reject(
-        new CodedError('invalid', `files come over HTTP, and ${withoutSecrets(options.url)} is NATS: ${advice}`),
+        new CodedError('invalid', `downloads require HTTP, but ${withoutSecrets(options.url)} is NATS: ${advice}`),
       );
     },
     close: () => wire.close(),
@@ -173,9 +171,9 @@ function doorOf({ url, natsCreds, token }: ClientOptions): NatsDoor {
 function refused({ url, names }: ClientOptions, cause: AuthorizationError): CodedError {
   return new CodedError(
     'unauthorized',
-    `NATS at ${withoutSecrets(url)} refuses these credentials (${cause.message}): write them into the address, ` +
-      `nats://user:password@host:4222, or give ${names.natsCreds}. Servers that bring NATS along take the user client, with ` +
-      'the token of their API as password',
+    `NATS at ${withoutSecrets(url)} refuses these credentials (${cause.message}): put them in the address, ` +
+      `nats://user:password@host:4222, or give ${names.natsCreds}. Servers that run their own NATS accept the user client, with ` +
+      'the API token as password',
     { cause },
   );
 }
@@ -186,7 +184,7 @@ function bodyOf(call: ClientCall): string {
     if (call.query?.['runoncreate'] !== undefined) {
       throw new CodedError(
         'invalid',
-        'a put that runs the job too needs an http:// address; over NATS put the job, then run it',
+        'saving and running a job in one request requires an http:// address; over NATS, save the job and then run it',
       );
     }
     return call.body;
@@ -233,7 +231,7 @@ function failure(options: ClientOptions, cause: unknown, elapsedMs: number): Cod
 
 /** The error for a request that NATS refused to deliver. */
 function notAllowed(url: string, cause: PermissionViolationError): CodedError {
-  const text = `NATS at ${withoutSecrets(url)} does not let this user ask ${cause.subject}: give it the permission`;
+  const text = `NATS at ${withoutSecrets(url)} does not allow this user to publish to ${cause.subject}: grant that permission`;
   return new CodedError('unauthorized', text, { cause });
 }
 
@@ -261,6 +259,6 @@ function once(act: () => void): () => void {
  * accident. Running existing jobs is allowed, because most clusters have another name and a NATS system to themselves.
  */
 function unnamed({ url, names }: ClientOptions, cluster: string): CodedError {
-  const text = `nothing was done: only a cluster that is named is changed, and ${cluster} answers at ${withoutSecrets(url)}`;
+  const text = `nothing was done: changes require an explicit cluster name; found ${cluster} at ${withoutSecrets(url)}`;
   return new CodedError('invalid', `${text}: set ${names.cluster} to ${cluster}`);
 }

@@ -29,9 +29,9 @@ export async function findCluster(connection: NatsConnection, { url, names, note
   if (others.length === 0) return first;
   const all = [first, ...others].join(', ');
   if (found.has(STANDARD)) {
-    note?.(`asks cluster ${STANDARD} of those that answer there, ${all}: ${names.cluster} chooses another`);
+    note?.(`using cluster ${STANDARD} (found ${all}); set ${names.cluster} to choose another`);
     return STANDARD;
   }
-  const text = `several clusters answer at ${withoutSecrets(url)}: choose one of ${all} by ${names.cluster}`;
+  const text = `several clusters answer at ${withoutSecrets(url)}: set ${names.cluster} to one of ${all}`;
   throw new CodedError('invalid', text);
 }

@@ -66,7 +66,7 @@ export async function runAndWait(
       isTold = false;
     } else if (!isTold && elapsedMs() - heardMs >= silenceMs) {
       isTold = true;
-      note?.(`run ${run.id}: ${reasonOf(seen)}; waits on, and the run may have ended meanwhile`);
+      note?.(`run ${run.id}: ${reasonOf(seen)}; still waiting, but the run may already have finished`);
     }
     if (seen?.status !== 200 || !isFinished(JSON.parse(seen.text).state as RunState)) {
       if (elapsedMs() - askedMs < LOOK_EVERY_MS) await pause(LOOK_EVERY_MS);
@@ -82,8 +82,8 @@ export async function runAndWait(
 }
 
 function reasonOf(seen: ClientReply | undefined): string {
-  if (seen === undefined) return 'no server answers how it stands';
-  return `no server can say how it stands: ${seen.header('Nats-Service-Error') ?? `status ${seen.status}`}`;
+  if (seen === undefined) return 'no server is responding';
+  return `its status is unavailable: ${seen.header('Nats-Service-Error') ?? `status ${seen.status}`}`;
 }
 
 /** Returns the run request with a short wait. */

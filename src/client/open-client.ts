@@ -7,5 +7,5 @@ export async function openClient(options: ClientOptions): Promise<Client> {
   if (/^https?:\/\//i.test(url)) return (await import('./http-client.ts')).openHttpClient(options);
   if (/^(nats|tls):\/\//i.test(url)) return (await import('./nats-client.ts')).openNatsClient(options);
   const host = /^[a-z][a-z0-9.-]*$/i.test(url) ? url : 'host';
-  throw new CodedError('invalid', `'${url}' leads to no server: write http://${host}:8080 or nats://${host}:4222`);
+  throw new CodedError('invalid', `'${url}' is not a server address: use http://${host}:8080 or nats://${host}:4222`);
 }

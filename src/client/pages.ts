@@ -51,7 +51,7 @@ export async function askList(
       items = [];
       continue;
     }
-    if (known < overlap) warn('the list changed while it was read: some of it may be missing, or be there twice');
+    if (known < overlap) warn('the list changed while it was being read; items may be missing or duplicated');
     const found = page.slice(known);
     items = [...items, ...found];
     if (found.length === 0 || start + items.length >= end) return { ...reply, text: `[${items.join()}]` };

@@ -46,7 +46,7 @@ export class Patience {
     if (silenceMs > BROKEN_MS_MAX) throw failure;
     if (silenceMs > BROKEN_MS_MAX / 10 && !this.#isTold) {
       this.#isTold = true;
-      note?.('the server does not answer any more; waits for it, and goes on where it was');
+      note?.('the server has stopped responding; retrying');
     }
     await pause(AGAIN_MS, undefined, { signal }).catch(() => {
       throw failure;
@@ -90,7 +90,7 @@ export async function* unbroken(
   let from = '';
   let hasBegun = false;
   for (;;) {
-    let failure: unknown = new CodedError('no-leader', 'the server stops: ask another one');
+    let failure: unknown = new CodedError('no-leader', 'the server is shutting down: try another one');
     try {
       const place = from === '' || call.operation !== 'logs' ? {} : { from };
       for await (const event of client.events({ ...call, query: { ...call.query, ...place } })) {

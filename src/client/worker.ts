@@ -173,7 +173,7 @@ export class Worker {
     } catch (error) {
       for (const { undo } of news) undo();
       if (!(error instanceof CodedError) || isOfOneRequest(error) || error.code === 'unauthorized') throw error;
-      this.#port.note(`the worker goes on without an answer: ${error.message}`);
+      this.#port.note(`worker request failed, retrying: ${error.message}`);
       await pause(AGAIN_MS);
       if (news.length > 0) this.#hasNews = true;
     }

@@ -301,7 +301,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     const { node, log } = this.#options;
     const heir = this.#shortages.successorOf(node);
     if (heir === undefined) return;
-    log.warn('the disk of this server is nearly full: it hands its leadership to one that has room', {
+    log.warn('disk nearly full: transferring leadership to a server with free space', {
       peer: this.#sessions.row(heir)?.name ?? heir,
     });
     this.#leader.askRaft({ type: 'transfer', to: heir }, READ_INDEX_MS, () => {});

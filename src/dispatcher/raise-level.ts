@@ -19,7 +19,7 @@ export function raiseLevel({ servers, state, log }: RaiseOptions, sessions: Sess
   const common = commonLevel(rows, (row) => sessions.isPresent(row));
   if (common === null || isAtLevel(state, common.level)) return;
   const { level: featureLevel, version } = common;
-  log.info('the feature level rises, since all servers know it: none can go back to an older build', {
+  log.info('raising the feature level, which all servers support; they can no longer be downgraded', {
     featureLevel,
     version,
   });

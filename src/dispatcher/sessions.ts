@@ -175,7 +175,7 @@ export class Sessions {
   }
 
   forgotten({ node, name }: Happened<'node-forgotten'>): void {
-    this.#options.log.info('node forgotten: it has been gone for long', { peer: name });
+    this.#options.log.info('node forgotten after a long absence', { peer: name });
     this.#closing.delete(node);
     this.#draining.delete(node);
   }

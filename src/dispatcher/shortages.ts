@@ -76,13 +76,11 @@ export class Shortages {
     const { log } = this.#options;
     if (isSameShortage(noted, this.#told)) return;
     this.#told = noted;
-    if (noted === null) return log.info('the servers have room on their disks again: new jobs and runs are taken');
+    if (noted === null) return log.info('the servers have enough disk space again; accepting new jobs and runs');
     const what = noted.isScarce
-      ? 'what falls due is missed (shed), and no work starts'
-      : 'no job is added, enabled or run by hand';
-    log.warn(
-      `the servers have too little room on their disks (free: ${shortageText(noted)}): ${what} until there is more`,
-    );
+      ? 'scheduled runs are missed (shed) and no work starts'
+      : 'jobs cannot be added, enabled or run manually';
+    log.warn(`the servers are low on disk space (free: ${shortageText(noted)}): ${what} until space is freed`);
   }
 
   #find(): ClusterShortage | null | undefined {

@@ -40,7 +40,7 @@ export function receiveArrivals(
     const unknown = route(doors, arrival);
     if (unknown === undefined) return;
     const { from, channel } = arrival;
-    limited.warn('a message was dropped: this build does not know its type', { type: unknown, from, channel });
+    limited.warn('dropped a message of a type unknown to this build', { type: unknown, from, channel });
   });
   transport.onUnreachable((node) => doors.consensus?.raft.send({ type: 'unreachable', node }));
 }

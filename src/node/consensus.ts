@@ -260,9 +260,9 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
 function tellDamage(damage: Journal['damage'], isWounded: boolean, log: Log): void {
   if (damage.length === 0) return;
   const places = damage.slice(0, DAMAGE_SHOWN_MAX).map(({ where }) => where);
-  const rest = damage.length > places.length ? `; and ${damage.length - places.length} places more` : '';
+  const rest = damage.length > places.length ? `; and ${damage.length - places.length} more` : '';
   const harm = isWounded ? '' : '. Nothing that is still needed was lost';
-  log.warn(`raft log: ${places.join('; ')}${rest}${harm}. Look at the disk`);
+  log.warn(`raft log: ${places.join('; ')}${rest}${harm}. Check the disk`);
 }
 
 const DAMAGE_SHOWN_MAX = 5;
@@ -271,7 +271,7 @@ const DAMAGE_SHOWN_MAX = 5;
 function logIsLost(directory: string, name: string): CodedError {
   return new CodedError(
     'directory-unusable',
-    `${directory} has lost its log and its ballot, so this server does not know any more how it has voted, and must not ` +
+    `${directory} has lost its log and its ballot, so this server no longer knows how it voted and must not ` +
       `vote again. Start it with an empty directory, and run: carillon cluster replace ${name}. If it is the only server ` +
       'of its cluster, restore the whole directory from a backup',
   );
@@ -289,11 +289,11 @@ function lookAtLosses(logStore: LogStore, state: SnapshotMeta, node: string, log
   if (found !== null && newest !== undefined && votesAlone(newest, node)) {
     throw new CodedError(
       'directory-unusable',
-      `${found}. This server votes alone, so nobody has what it lost: restore its data directory from a backup`,
+      `${found}. This server is the only voter, so no other has the lost data: restore its data directory from a backup`,
     );
   }
   if (woundText !== null)
-    log.warn(`${woundText}. The log heals from its peers, and this server does not vote until then`);
+    log.warn(`${woundText}. This server will not vote until it has recovered the log from its peers`);
   if (stateText !== null)
-    log.warn(`${stateText}. The leader sends the state, and this server does not lead until then`);
+    log.warn(`${stateText}. This server cannot lead until it has received a snapshot from the leader`);
 }

@@ -273,7 +273,7 @@ export class HostedWorker {
     // continue elsewhere.
     if (this.#runs.keptUntilMs <= clock.monotonic()) this.#heardMs = clock.monotonic();
     if (clock.monotonic() - this.#heardMs <= SILENT_MS) return;
-    if (!this.#isLeaving) log.warn('a worker is gone without a word', { worker: call.name, jobs: this.#jobs.join() });
+    if (!this.#isLeaving) log.warn('worker timed out', { worker: call.name, jobs: this.#jobs.join() });
     this.#runs.loseAll();
     this.#leave();
   }

@@ -51,7 +51,7 @@ export async function recoverServer(options: RecoveryOptions): Promise<Recovered
   if (found === undefined || found.clusterUuid === null || !found.hasLog)
     throw new CodedError(
       'directory-unusable',
-      `${disk.label} is not the data directory of a server that had a cluster`,
+      `${disk.label} is not the data directory of a server that has joined a cluster`,
     );
   const noted = await readNote(disk, found.nodeId);
   const { oldUuid, oldNode } = noted ?? { oldUuid: found.clusterUuid, oldNode: found.nodeId };
@@ -134,7 +134,7 @@ async function applyAll(state: State, store: LogStore): Promise<void> {
     if (entries === undefined || entries.length === 0)
       throw new CodedError(
         'directory-unusable',
-        `the state ends at entry ${from - 1}, and the log does not have the next one`,
+        `the state ends at entry ${from - 1}, and the next entry is missing from the log`,
       );
     for (const entry of entries) apply(state, entry, entry.kind === 'command' ? decodeCommand(entry.data) : null);
     if (state.unflushed >= UNFLUSHED_ROWS_MAX) await flush(state);

@@ -84,7 +84,7 @@ export class WorkerDesk {
 
   async #taken(node: string, call: WorkerCall, last: Place | null): Promise<void> {
     if (this.#workers.size + this.#coming.size >= WORKERS_MAX && !this.#coming.has(node))
-      throw new CodedError('overloaded', `this server looks after ${WORKERS_MAX} workers, and takes no more`);
+      throw new CodedError('overloaded', `this server has reached its limit of ${WORKERS_MAX} workers`);
     const coming = this.#coming.get(node) ?? this.#take(node, call, last);
     this.#coming.set(node, coming);
     try {
@@ -154,7 +154,7 @@ export class WorkerDesk {
     const executions = call.runs.map(({ execution }) => execution);
     // This fails without a leader, which prevents takeovers while the latest assignments are unknown.
     const begun = await this.#options.begun(node, executions);
-    if (this.#isClosed) throw new CodedError('no-leader', 'this server stops: call again');
+    if (this.#isClosed) throw new CodedError('no-leader', 'this server is shutting down; retry the request');
     const boot = this.#ownBoot(
       Math.max((last?.boot ?? 0) + 1, (this.#boots.get(node) ?? 0) + 1, this.#options.clock.now()),
     );

@@ -135,7 +135,7 @@ test('NATS takes user and password from the address, whatever token there is for
   assert.equal(refused.code, 125);
   assert.match(
     refused.error,
-    /refuses these credentials .*nats:\/\/user:password@host:4222, or give --nats-creds\. .* the user client, with the token of their API as password\n$/,
+    /refuses these credentials .*nats:\/\/user:password@host:4222, or give --nats-creds\. .* the user client, with the API token as password\n$/,
   );
   assert.doesNotMatch(refused.error, /hunter2|\n {4}at /);
 });
@@ -149,5 +149,8 @@ test('a run that NATS does not let through is told as a refusal: it cannot have 
   const { code, error } = await carillon(['job', 'run', 'a', '--url', `nats://me:hunter2@127.0.0.1:${nats.port}`]);
 
   assert.equal(code, 125);
-  assert.match(error, /^carillon: NATS at \S+ does not let this user ask carillon\.dev\.api\.job\.run: give it .*\n$/);
+  assert.match(
+    error,
+    /^carillon: NATS at \S+ does not allow this user to publish to carillon\.dev\.api\.job\.run: grant .*\n$/,
+  );
 });

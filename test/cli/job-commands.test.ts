@@ -244,10 +244,7 @@ test('another program at the address is told as what it is', async () => {
     const { code, error } = await carillon([...command, '--url', url]);
 
     assert.equal(code, 125);
-    assert.match(
-      error,
-      /^carillon: http:\S+ answered 404, and not as Carillon does: is it another program\? Set --url /,
-    );
+    assert.match(error, /^carillon: http:\S+ responded with 404 and does not look like a Carillon server\. Set --url /);
   }
 });
 
@@ -266,9 +263,9 @@ for (const [url, expected] of [
     /^carillon: cannot reach http:\/\/127\.0\.0\.1:[0-9]+: nothing listens there \(ECONNREFUSED\); .*CARILLON_URL\n$/,
   ],
   ['nats://secret@127.0.0.1:PORT', /^carillon: cannot reach nats:\/\/127\.0\.0\.1:[0-9]+: .*CARILLON_URL\n$/],
-  ['ftp://x', /^carillon: 'ftp:\/\/x' leads to no server: write http:\/\/host:8080 or nats:\/\/host:4222\n$/],
-  ['localhost', /'localhost' leads to no server: write http:\/\/localhost:8080 or nats:\/\/localhost:4222\n$/],
   ['nats://', /^carillon: 'nats:\/\/' is not a NATS URL/],
+  ['ftp://x', /^carillon: 'ftp:\/\/x' is not a server address: use http:\/\/host:8080 or nats:\/\/host:4222\n$/],
+  ['localhost', /'localhost' is not a server address: use http:\/\/localhost:8080 or nats:\/\/localhost:4222\n$/],
 ] as const) {
   test(`a server that cannot be had at ${url} is one clear line and 125`, async () => {
     const address = url.replace('PORT', String(await freePort()));
@@ -315,7 +312,10 @@ test('an address that only leads elsewhere has carried nothing out', async () =>
   const { code, error } = await carillon(['job', 'delete', 'a', '--url', url]);
 
   assert.notEqual(code, 0);
-  assert.match(error, /answered 301 and did nothing: it leads to https:\/\/jobs\.example\/v1\/jobs\/a; set --url/);
+  assert.match(
+    error,
+    /responded with 301, a redirect to https:\/\/jobs\.example\/v1\/jobs\/a, and did nothing; set --url/,
+  );
 });
 
 test('job get and job list --json print all fields of a job, also those at their default', async () => {

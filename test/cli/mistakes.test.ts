@@ -119,8 +119,8 @@ for (const [what, args, input, expected] of [
     '',
     /unknown option '-la'\n\(usage: carillon exec \[options\] -- <command\.\.\.>;/,
   ],
-  ['an empty name', ['job', 'delete', ''], '', /^carillon: '' is no name: say which job, run or node is meant\n$/],
-  ['a name that is a step in a path', ['job', 'delete', '..'], '', /^carillon: '\.\.' is no name/],
+  ['an empty name', ['job', 'delete', ''], '', /^carillon: '' is not a valid name: specify a job, run or node\n$/],
+  ['a name that is a step in a path', ['job', 'delete', '..'], '', /^carillon: '\.\.' is not a valid name/],
   [
     'a missing name',
     ['job', 'run'],

@@ -286,7 +286,7 @@ test('a connection is refused at once if nobody answers, and says what to set', 
     code: 'no-leader',
     message: /nothing listens there \(ECONNREFUSED\); is a node running there\? Set the url of connect\(\)$/,
   });
-  await assert.rejects(connect(address), { code: 'invalid', message: /write http:\/\/host:8080/ });
+  await assert.rejects(connect(address), { code: 'invalid', message: /use http:\/\/host:8080/ });
 });
 
 test('a closed connection ends the calls that wait for a server', async () => {

@@ -72,20 +72,17 @@ test('without a name a client reads from the only cluster that answers, else fro
   // Its own cluster may be down for a moment.
   assert.match(
     write.error,
-    /^carillon: nothing was done: only a cluster that is named is changed.*: set --cluster or CARILLON_CLUSTER to prod\n$/,
+    /^carillon: nothing was done: changes require an explicit cluster name.*: set --cluster or CARILLON_CLUSTER to prod\n$/,
   );
   assert.match(
     run.error,
-    /^asks cluster prod, the only one that answers there: --cluster or CARILLON_CLUSTER chooses another\ncarillon: there is no job 'a'/,
+    /^using cluster prod, the only one found; set --cluster or CARILLON_CLUSTER to choose another\ncarillon: there is no job 'a'/,
   );
   assert.equal(other.error, write.error);
   assert.match(named.error, /^carillon: there is no job 'a'/);
-  assert.match(
-    two.error,
-    /several clusters answer at .*: choose one of prod, test by --cluster or CARILLON_CLUSTER\n$/,
-  );
+  assert.match(two.error, /several clusters answer at .*: set --cluster or CARILLON_CLUSTER to one of prod, test\n$/);
   assert.equal(
     three.error,
-    'asks cluster dev of those that answer there, dev, prod, test: --cluster or CARILLON_CLUSTER chooses another\n',
+    'using cluster dev (found dev, prod, test); set --cluster or CARILLON_CLUSTER to choose another\n',
   );
 });

@@ -105,8 +105,8 @@ test('who waits for a run is told once that nobody can say how it stands, and wh
   );
 
   assert.deepEqual(notes, [
-    'run r1: no server answers how it stands; waits on, and the run may have ended meanwhile',
-    'run r1: no server can say how it stands: no leader is known; waits on, and the run may have ended meanwhile',
+    'run r1: no server is responding; still waiting, but the run may already have finished',
+    'run r1: its status is unavailable: no leader is known; still waiting, but the run may already have finished',
   ]);
 });
 

@@ -63,7 +63,7 @@ test('a list that never stands still is given with a warning', async () => {
 
   await askList(server, { operation: 'list' }, {});
 
-  assert.match(server.warnings.join(), /changed while it was read/);
+  assert.match(server.warnings.join(), /changed while it was being read/);
 });
 
 test('pages that a cursor joins are one answer', async () => {

@@ -99,8 +99,8 @@ test('the log says once what is noted, and when it is over', () => {
   for (const said of [null, noted, noted, null, null]) shortages.report(said);
 
   assert.equal(lines.length, 2);
-  assert.match(lines[0] ?? '', /too little room .* \(free: name-of-s1: 90 MiB\): no job is added/);
-  assert.match(lines[1] ?? '', /have room .* again/);
+  assert.match(lines[0] ?? '', /low on disk space \(free: name-of-s1: 90 MiB\): jobs cannot be added/);
+  assert.match(lines[1] ?? '', /have enough disk space again/);
 });
 
 test('agents have no say', () => {

@@ -46,7 +46,7 @@ test('a backup of a busy cluster is whole from any server, and a new leader goes
   }
 
   const byNats = await cluster.anyServer.cli('backup', join(folder, 'nats.gz'), '--url', cluster.nats.url);
-  assert.match(byNats.error, /files come over HTTP, .* is NATS: give the http:\/\/ address/);
+  assert.match(byNats.error, /downloads require HTTP, .* is NATS: set .* to a server's http:\/\/ address/);
   assert.equal(existsSync(join(folder, 'nats.gz')), false);
 
   // The leader makes the directory with the first backup, and a file gets its name when it is whole.

@@ -25,7 +25,7 @@ test('a server without its log heals if its ballot is there; without both it doe
   const refused = await (await cluster.begin('server', 's3')).ended;
   const again = await (await cluster.begin('server', 's3')).ended;
 
-  assert.match(wounded.log(), /The log heals from its peers, and this server does not vote until then/);
+  assert.match(wounded.log(), /This server will not vote until it has recovered the log from its peers/);
   for (const { code, error } of [refused, again]) {
     assert.equal(code, 6, error);
     assert.match(error, /has lost its log and its ballot.* run: carillon cluster replace s3/);

@@ -33,7 +33,7 @@ test('a node speaks HTTPS, and SIGHUP gives it the new certificate without a res
   const { code } = await node.stop();
 
   assert.match(list.out, /^hello /m);
-  assert.match(stranger.error, /authority that is not trusted here .*; name .* in SSL_CERT_FILE/);
+  assert.match(stranger.error, /signed by an untrusted CA .*; set SSL_CERT_FILE to the CA certificate/);
   assert.match(plain.error, /this node speaks HTTPS: ask https:/);
   assert.deepEqual([probe.code, before, code], [0, 'server', 0]);
 });

@@ -100,7 +100,11 @@ test('a directory whose log cannot be read is refused as unusable, with its ball
   await spoil([...(await segments()), join(directory, 'ballot')]);
   const withoutBallot = await dev('--data-dir', directory);
 
-  assertRefused(withBallot, DIRECTORY_UNUSABLE, /votes alone, so nobody has what it lost: restore its data directory/);
+  assertRefused(
+    withBallot,
+    DIRECTORY_UNUSABLE,
+    /only voter, so no other has the lost data: restore its data directory/,
+  );
   assertRefused(
     withoutBallot,
     DIRECTORY_UNUSABLE,

@@ -227,5 +227,5 @@ test('a server that stops while it takes a worker over leaves the worker to the 
 
   desk.close();
 
-  await assert.rejects(calling, /this server stops/);
+  await assert.rejects(calling, /this server is shutting down/);
 });
