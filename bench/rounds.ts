@@ -1,5 +1,6 @@
-/** Two or more sides measured in turns, round after round, so that a slow minute of the machine hits each of them. */
-import type { Figure } from './figure.ts';
+/** Collects measurements of several sides in alternating rounds, so that a slow period of the machine affects all. */
+import { type Figure, MEASURES, type Measure } from './figure.ts';
+import { median } from './median.ts';
 
 export type Measures = Figure['measures'] & { readonly perSecond: number };
 
@@ -17,25 +18,33 @@ export class Rounds {
     else all.push(measures);
   }
 
-  /** Of each label the round in the middle by throughput, and what the others gave. */
+  /** Returns each label's median round by throughput. With an even number of rounds, averages the middle two. */
   medians(): Figure[] {
     return [...this.#measured].map(([label, all]) => {
-      const sorted = all.toSorted((left, right) => left.perSecond - right.perSecond);
+      // Idle rounds all have the same rate, so CPU time breaks ties.
+      const sorted = all.toSorted(
+        (left, right) => left.perSecond - right.perSecond || (left.nodeCpuUs ?? 0) - (right.nodeCpuUs ?? 0),
+      );
       const rates = sorted.map(({ perSecond }) => Math.round(perSecond).toLocaleString('en-US'));
       const note = `the median of ${all.length}, per second: ${rates.join(', ')}`;
-      const measures = sorted[Math.floor(sorted.length / 2)] ?? { perSecond: 0 };
+      const middle = sorted.slice(Math.ceil(sorted.length / 2) - 1, Math.floor(sorted.length / 2) + 1);
+      const measures: Partial<Record<Measure, number>> = {};
+      for (const measure of MEASURES) {
+        const values = middle.flatMap((round) => round[measure] ?? []);
+        if (values.length > 0) measures[measure] = median(values);
+      }
       return { question: this.#question, label, measures, note };
     });
   }
 
-  /** One label's measure as a share of another's, round by round. */
+  /** Returns the median over all rounds of one label's measure as a percentage of another's. */
   share(what: string, label: string, other: string, measure: keyof Measures = 'perSecond'): Figure {
     const others = this.#measured.get(other) ?? [];
     const shares = (this.#measured.get(label) ?? [])
       .map((measures, at) => (100 * (measures[measure] ?? 0)) / (others[at]?.[measure] ?? 0))
       .toSorted((left, right) => left - right);
     const note = `each round: ${shares.map((each) => `${Math.round(each)} %`).join(', ')}`;
-    const sharePercent = shares[Math.floor(shares.length / 2)] ?? 0;
+    const sharePercent = shares.length === 0 ? 0 : median(shares);
     return { question: this.#question, label: what, measures: { sharePercent }, note };
   }
 }
