@@ -23,9 +23,11 @@ export const containers: Part = {
   write: async () => writeContainers(JSON.parse(await readFile(FILE, 'utf8')) as Containers),
 };
 
-function writeContainers({ date, commit, secondsUntilFirstRun, machineLoad, faults }: Containers): Chapter {
+function writeContainers({ commit, secondsUntilFirstRun, machineLoad, faults }: Containers): Chapter {
   const times = faults.reduce((sum, { nominalTimes }) => sum + nominalTimes, 0);
-  const summary = `After each of ${faults.length} faults and upgrades in containers the cluster was whole again, and each of ${writeNumber(times)} nominal times had exactly one recorded outcome.`;
+  const summary = `After each of ${faults.length} faults and upgrades in containers, the cluster recovered, and each of ${writeNumber(times)} scheduled runs had exactly one recorded outcome.`;
+  const late = faults.reduce((sum, row) => sum + row.late, 0);
+  const worst = faults.reduce((most, row) => (row.secondsWithoutRun > most.secondsWithoutRun ? row : most));
   const rows = faults.map((row) => [
     row.fault,
     `${writeNumber(row.secondsUntilReady)} s`,
@@ -33,19 +35,18 @@ function writeContainers({ date, commit, secondsUntilFirstRun, machineLoad, faul
     `${row.late} of ${row.nominalTimes}`,
     String(row.missed),
   ]);
-  const text = `## Clusters that people run
+  const text = `## Fault injection in containers
 
-**Does a deployment obey?** ${summary} The first run of a job succeeded ${writeNumber(secondsUntilFirstRun)} s after \`docker compose up\`.
-
-Compose starts as many agents as you ask for: the same test scales them to five and back to two.
+The first run of a job succeeded ${writeNumber(secondsUntilFirstRun)} s after \`docker compose up\`. The same test also scales the agents to five and back to two.
 
 ${table(['Fault', 'All ready after', 'Longest time without a run', 'Ran late', 'Missed'], rows).join('\n')}
 
-Two jobs are due each second, each on one of two agents. "Late" is more than a second. \`npm run test:deploy\` repeats this;
-here it ran on ${date.slice(0, 10)} with source ${commit}, at a machine load of ${writeNumber(machineLoad)}.`;
-  const story = `## Does it hold?
+Two jobs are due every second, each on one of two agents. A run is late if it starts more than a second after its scheduled time.
+The figures are from one run of \`npm run test:deploy\` at commit ${commit}, with a load average of ${writeNumber(machineLoad)}.`;
+  const story = `## Fault injection
 
-The same cluster in containers went through ${faults.length} faults and upgrades. After each of them it was whole again, and each of
-${writeNumber(times)} due times had exactly one recorded outcome. Among the faults were killed servers, lost networks and disks, and nodes without processor time or memory.`;
+A Carillon cluster in containers went through ${faults.length} faults and upgrades, including killed servers, network partitions, a lost disk,
+and CPU and memory starvation. It recovered every time, and each of ${writeNumber(times)} scheduled runs had exactly one recorded outcome.
+However, ${writeNumber(late)} of them started more than a second late, and the longest gap between runs was ${writeNumber(worst.secondsWithoutRun)} s ("${worst.fault}"). Dkron was not tested this way.`;
   return { summary, story, text, plots: new Map() };
 }

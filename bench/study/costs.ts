@@ -56,10 +56,10 @@ export const costs: Part<Costs> = {
         uses.flatMap((use) => (use.load === load ? writePrice(of(use)) : [])).join(),
       );
     const comparisons = [
-      price('Price of a month with nothing to do', 'nothing to do', (use) => HOURS_PER_MONTH * pricePerHour(use)),
+      price('Monthly cost of an idle cluster', 'nothing to do', (use) => HOURS_PER_MONTH * pricePerHour(use)),
     ];
     const story = sides.length === 0 ? '' : writeStory(sides);
-    return Promise.resolve({ comparisons, summary, story, text: writeText(sides, summary), plots: new Map() });
+    return Promise.resolve({ comparisons, summary, story, text: writeText(sides), plots: new Map() });
   },
 };
 
@@ -122,7 +122,7 @@ interface SideUses {
 function writeAnswer(sides: readonly SideUses[]): string {
   const answers = sides.flatMap(({ side, uses: [idle, scheduled, , many] }) => {
     if (idle === undefined || scheduled === undefined || many === undefined) return [];
-    return `1,000 runs on ${side} cost ${writePrice(pricePerThousand(many))} with 32 clients and ${writePrice(pricePerThousand(scheduled))} if two jobs are due each second; a month of its idle cluster costs ${writePrice(HOURS_PER_MONTH * pricePerHour(idle))}.`;
+    return `1,000 runs on ${side} cost ${writePrice(pricePerThousand(many))} with 32 clients and ${writePrice(pricePerThousand(scheduled))} with two jobs due every second; its idle cluster costs ${writePrice(HOURS_PER_MONTH * pricePerHour(idle))} a month.`;
   });
   return answers.join(' ');
 }
@@ -131,13 +131,14 @@ function writeStory(sides: readonly SideUses[]): string {
   const prices = sides.flatMap(({ side, uses }) =>
     uses.flatMap((use) => (use.load === '32 clients' ? `${writePrice(1_000 * pricePerThousand(use))} on ${side}` : [])),
   );
-  return `## What does that cost in money?
+  return `## Cost
 
-At the prices of a cloud for the processors and the memory in use, a million runs cost ${prices.join(' and ')}, if the cluster is
-busy. A cluster with little to do costs what its memory costs, and there Dkron is cheaper.`;
+At cloud prices for the CPU and memory actually used, a million runs on a busy cluster cost ${prices.join(' and ')}.
+On a lightly loaded cluster memory makes the difference, and Dkron is cheaper. Real bills are higher, because clouds charge for
+reserved resources.`;
 }
 
-function writeText(sides: readonly SideUses[], answer: string): string {
+function writeText(sides: readonly SideUses[]): string {
   const rows = LOADS.flatMap((load, at) =>
     sides.flatMap(({ side, uses }) => {
       const use = uses[at];
@@ -159,25 +160,22 @@ function writeText(sides: readonly SideUses[], answer: string): string {
   const head = [
     'Load',
     '',
-    'Processors in use',
+    'CPU cores used',
     'Memory',
-    'Processor time of 1,000 runs',
-    'Memory of 1,000 runs',
-    'Price of 1,000 runs',
-    'Price of a month',
+    'CPU time per 1,000 runs',
+    'Memory per 1,000 runs',
+    'Cost per 1,000 runs',
+    'Cost per month',
   ];
   return `## Costs
 
-**What do 1,000 runs and an idle cluster cost?** ${answer}
-
 ${table(head, rows).join('\n')}
 
-All figures are for three servers and two agents together, with nats-server if Carillon needs one. Each run is a
-shell echo. Clusters of both sides took turns: ${sides.map(({ side, clusters }) => `${clusters} of ${side}`).join(', ')}; with several the figures are medians.
-With few runs the cluster itself is what you pay for, so each run costs more.
+The figures are totals for three servers and two agents, plus nats-server for Carillon. Each run is a shell echo. They are
+medians over alternating clusters (${sides.map(({ side, clusters }) => `${clusters} of ${side}`).join(', ')}). At low load the fixed cost dominates, so each run costs more.
 
-**Prices:** ${PRICES.processorHour} ${PRICES.currency} for an hour of a processor, ${PRICES.gibibyteHour} ${PRICES.currency} for an hour of a GiB (${PRICES.source}); a month has ${HOURS_PER_MONTH} hours.
-They count what is in use. Clouds charge for what a container asks for, which is more. To see your own prices, put them into
+**Prices:** ${PRICES.processorHour} ${PRICES.currency} per core-hour and ${PRICES.gibibyteHour} ${PRICES.currency} per GiB-hour (${PRICES.source}), with ${HOURS_PER_MONTH} hours in a month.
+They are applied to the resources used; clouds charge for the resources reserved, which is more. To use your own prices, edit
 \`bench/study/prices.ts\` and run \`npm run study -- --report\`.`;
 }
 

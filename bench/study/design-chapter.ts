@@ -24,11 +24,11 @@ interface Response {
 
 const RESPONSES: readonly Response[] = [
   { title: 'Runs', unit: '/s', of: ({ runs, load }) => runs / load.seconds },
-  { title: 'New job, p95', unit: ' ms', of: ({ load }) => load.calls.make.p95Ms },
-  { title: 'Calls that failed', unit: ' %', of: ({ load }) => failedPercent(load.calls) },
+  { title: 'Creating a job, p95', unit: ' ms', of: ({ load }) => load.calls.make.p95Ms },
+  { title: 'Failed requests', unit: ' %', of: ({ load }) => failedPercent(load.calls) },
   { title: 'Memory of the largest node', unit: ' MiB', of: ({ nodes }) => mostOf(nodes, (node) => node.mebibytesMax) },
   {
-    title: 'Processor limit in use, busiest node',
+    title: 'CPU limit used, busiest node',
     unit: ' %',
     of: ({ nodes }, cpuLimit) => (100 * mostOf(nodes, ({ cpus }) => cpus)) / cpuLimit,
   },
@@ -67,7 +67,7 @@ function answer(results: Results, response: Response, { cpus }: LimitLevels): An
 function summaryOf([first]: readonly Answer[]): string {
   const [most, next] = strongest(first?.effects).filter(isFactor);
   if (most === undefined || next === undefined) return '';
-  return `Of six factors, ${most.terms[0]} changes the number of runs most (${percent(most.share)} of the variation), before ${next.terms[0]} (${percent(next.share)}).`;
+  return `Of six factors, ${most.terms[0]} affects throughput most (${percent(most.share)} of the variation), followed by ${next.terms[0]} (${percent(next.share)}).`;
 }
 
 function textOf(answers: readonly Answer[], limits: LimitLevels, seconds: number, fallen: string): string {
@@ -93,27 +93,27 @@ function textOf(answers: readonly Answer[], limits: LimitLevels, seconds: number
     ...answers.map(({ byRun }) => writeMedian(byRun.get(levels.name) ?? [])),
   ]);
   const titles = answers.map(({ response: { title, unit } }) => `${title}, ${unit.trim()}`);
-  return `## Which factor changes what
+  return `## Effect of each factor
 
-Sixteen clusters take the study's load, compressed to ${seconds} s, ${repetitions === 1 ? 'once' : `${repetitions} times`}, each time in another random order. The first
-eight are the study's own 2^(6-3) design. It confounds servers with on-demand jobs × CPU limit, agents with on-demand
-jobs × memory limit, and concurrency with CPU limit × memory limit. The other eight mirror it, so that each factor can be
-told from its pair.
+Sixteen Carillon clusters run the overload workload, compressed to ${seconds} s, ${repetitions === 1 ? 'once' : `${repetitions} times`}, in random order. The first eight are the
+original study's 2^(6-3) fractional factorial design, which confounds servers with on-demand jobs × CPU limit, agents with
+on-demand jobs × memory limit, and concurrency with CPU limit × memory limit. The other eight are its fold-over, which separates
+each factor from those interactions.
 
 ![Share of the variation that each factor explains](../plots/effects.svg)
 
-The table shows how far each factor moves the mean from its low to its high level, with its 95 % confidence interval, and
-the share of the variation that it explains:
+Each cell shows the change in the mean from the factor's low to its high level, with a 95 % confidence interval, and the share
+of the variation that the factor explains:
 
 ${table(['Factor', ...titles], effectRows).join('\n')}
 
-Low and high are ${limits.cpus.low} and ${limits.cpus.high} processors, and ${limits.memory.low} and ${limits.memory.high} MiB, for each node. Each cluster is new, so the time in which its
-programs are compiled counts. ${fallen}
+The low and high limits per node are ${limits.cpus.low} and ${limits.cpus.high} cores, and ${limits.memory.low} and ${limits.memory.high} MiB. Every cluster is newly started, so the
+figures include JIT compilation. ${fallen}
 
-The study holds pairs of factors to be unlikely to interact. Here all pairs together explain ${percent(pairShare(first?.effects))} of the variation in the
-number of runs, the six factors alone ${percent(factorShare)}, and repetitions of the same cluster ${percent(first?.effects?.errorShare ?? 0)}.
+The original study assumes that factors do not interact. Here, two-factor interactions explain ${percent(pairShare(first?.effects))} of the variation in
+throughput, the six factors alone ${percent(factorShare)}, and noise between repetitions ${percent(first?.effects?.errorShare ?? 0)}.
 
-<details><summary>Medians of each cluster</summary>
+<details><summary>Medians per cluster</summary>
 
 ${table(['', ...Object.values(FACTORS).map(({ title }) => title), ...titles], runRows).join('\n')}
 
@@ -160,7 +160,7 @@ function fallenIn(results: Results): string {
   if (names.length === 0) return 'No node ran out of memory.';
   const failing = [...results].filter(([, all]) => all.some(({ load }) => failedPercent(load.calls) > 0));
   const isCause = failing.length > 0 && failing.every(([name]) => names.includes(name));
-  return `A node ran out of memory in ${names.join(', ')}${isCause ? ', and only there calls failed' : ''}.`;
+  return `A node ran out of memory in ${names.join(', ')}${isCause ? '; requests failed only in those clusters' : ''}.`;
 }
 
 function failedPercent(calls: Loaded['load']['calls']): number {

@@ -16,17 +16,17 @@ export async function writeMemory(results: ReadonlyMap<string, readonly MemoryLo
   const own = sides.find(({ side }) => side === 'Carillon')?.looks;
   const summary = own === undefined ? '' : largestPart(own);
   const sections = [
-    ...(own === undefined ? [] : [writeParts(own, summary)]),
+    ...(own === undefined ? [] : [writeParts(own)]),
     ...(sides.length === 0 ? [] : [writeGrowth(sides)]),
   ];
   const plots = sides.length === 0 ? [] : [['memory.svg', await plotGrowth(sides)] as const];
   const comparisons = [
     comparison(
-      `Memory of a server with ${writeNumber(fullest(sides[0]?.looks ?? [])?.jobs ?? 0)} jobs`,
+      `Memory of a server with ${writeNumber(sides[0]?.looks.at(-1)?.jobs ?? 0)} jobs, after a burst of runs`,
       sides,
       ({ looks }) => {
-        const full = fullest(looks);
-        return full === undefined ? '' : `${mebibytes(meanMemory(full, 'server').all)} MiB`;
+        const end = looks.at(-1) as MemoryLook;
+        return `${mebibytes(meanMemory(end, 'server').all)} MiB (${writeNumber(end.runs)} runs)`;
       },
     ),
   ];
@@ -34,12 +34,12 @@ export async function writeMemory(results: ReadonlyMap<string, readonly MemoryLo
   return { comparisons, summary, story, text: ['## Memory', ...sections].join('\n\n'), plots: new Map(plots) };
 }
 
-const STORY = `## How much memory do they need?
+const STORY = `## Memory
 
-![Memory of a server, new, with jobs, and after runs](study/plots/memory.svg)
+![Memory of a server when new, with jobs, and after runs](study/plots/memory.svg)
 
-The same cluster got more and more jobs, and then ran one of them again and again. Much of what Carillon takes is Node.js and
-the program itself, whatever there is to do.`;
+Jobs were added to one cluster in steps, and then one job was run repeatedly. Much of Carillon's memory is the fixed cost of
+Node.js and the program. Sustained load raises it further: see [the 30-minute benchmark](README.md#memory-under-sustained-load).`;
 
 /** All jobs are stored, and none has run. */
 const fullest = (looks: readonly MemoryLook[]) => looks.filter(({ runs }) => runs === 0).at(-1);
@@ -68,10 +68,10 @@ function largestPart(looks: readonly MemoryLook[]): string {
   const server = meanMemory(end, 'server');
   const [first, second] = PARTS.toSorted((left, right) => server[right] - server[left]);
   if (first === undefined || second === undefined) return '';
-  return `A server of Carillon takes ${mebibytes(server.all)} MiB with ${writeNumber(end.jobs)} jobs after ${writeNumber(end.runs)} runs, most of it for the ${first} (${mebibytes(server[first])} MiB) and the ${second} (${mebibytes(server[second])} MiB).`;
+  return `A Carillon server uses ${mebibytes(server.all)} MiB with ${writeNumber(end.jobs)} jobs after ${writeNumber(end.runs)} runs. The largest parts are the ${first} (${mebibytes(server[first])} MiB) and the ${second} (${mebibytes(server[second])} MiB).`;
 }
 
-function writeParts(looks: readonly MemoryLook[], answer: string): string {
+function writeParts(looks: readonly MemoryLook[]): string {
   const [begin] = looks;
   const end = looks.at(-1);
   const columns = KINDS.flatMap((kind) =>
@@ -83,13 +83,11 @@ function writeParts(looks: readonly MemoryLook[], answer: string): string {
     part === 'all' ? '**all**' : part,
     ...columns.map(({ memory }) => (memory[part] === 0 ? '' : mebibytes(memory[part]))),
   ]);
-  return `**What does memory go into?** ${answer}
+  return `${table(['MiB', ...columns.map(({ head }) => head)], rows).join('\n')}
 
-${table(['MiB', ...columns.map(({ head }) => head)], rows).join('\n')}
-
-Heaps are those of V8, with room that it keeps for later. Buffers are bytes outside of them that JavaScript refers to.
-LevelDB counts its cached blocks and newest rows. The rest of the process is stacks, Node's own data, and room that the
-allocator has not given back. An agent starts processes for user work with the first run.`;
+Heap sizes include the space that V8 has reserved. Buffers are off-heap memory referenced from JavaScript. LevelDB covers its
+block cache and memtable. The rest of the process is stacks, Node.js internals, and memory that the allocator has not released.
+An agent starts its run hosts ("processes beside it") with its first run.`;
 }
 
 function writeGrowth(sides: readonly { readonly side: Side; readonly looks: readonly MemoryLook[] }[]): string {
@@ -98,12 +96,12 @@ function writeGrowth(sides: readonly { readonly side: Side; readonly looks: read
   );
   return `**How does memory grow?** ${sides.map(({ side, looks }) => growthText(side, looks)).join(' ')}
 
-${table(['', 'Stored', 'A server, MiB', 'An agent, MiB'], rows).join('\n')}
+${table(['', 'Stored', 'Server, MiB', 'Agent, MiB'], rows).join('\n')}
 
 ![Memory of a server](../plots/memory.svg)
 
-All processes of a node count, Dkron's plugins too, and a file that several of them have mapped counts once. The same
-cluster gets more and more jobs, then runs one of them with 32 clients.`;
+The figures include all of a node's processes, including Dkron's plugins, and count shared mapped files once. Jobs are added to
+one cluster in steps, and then 32 clients run one of them repeatedly.`;
 }
 
 function growthText(side: Side, looks: readonly MemoryLook[]): string {
@@ -119,17 +117,17 @@ function growthText(side: Side, looks: readonly MemoryLook[]): string {
   };
   const fewer = begin.jobs === 0 ? 'without any' : `with ${writeNumber(begin.jobs)}`;
   const grown = change(allOf(begin), allOf(full), fewer);
-  return `With ${writeNumber(full.jobs)} jobs a server of ${side} takes ${grown}; after ${writeNumber(end.runs)} runs it takes ${change(allOf(full), allOf(end), 'before them')}.`;
+  return `With ${writeNumber(full.jobs)} jobs, a ${side} server uses ${grown}; after ${writeNumber(end.runs)} runs it uses ${change(allOf(full), allOf(end), 'before them')}.`;
 }
 
 function plotGrowth(sides: readonly { readonly side: Side; readonly looks: readonly MemoryLook[] }[]): Promise<string> {
   const values = sides.flatMap(({ side, looks }) =>
     looks.map((look) => ({
       side,
-      group: look.runs > 0 ? 'after many runs' : lookText(look),
+      group: look.runs > 0 ? 'after runs' : lookText(look),
       value: meanMemory(look, 'server').all,
       label: mebibytes(meanMemory(look, 'server').all),
     })),
   );
-  return plot(barsBySide(values, 'MiB of a server'));
+  return plot(barsBySide(values, 'MiB per server'));
 }

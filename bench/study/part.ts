@@ -51,7 +51,7 @@ export function comparison<Facts extends { readonly side: Side }>(
 
 export interface Chapter {
   readonly comparisons?: readonly Comparison[];
-  /** The answer in a sentence or two, for the abstract. */
+  /** The main finding, shown below the heading of `text`. */
   readonly summary: string;
   /** For `bench/REPORT.md`, whose readers know nothing of the study: the result in plain words. Plots are linked as `study/plots/NAME.svg`. */
   readonly story?: string;

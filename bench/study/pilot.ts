@@ -43,21 +43,21 @@ export const pilot: Part<Loaded> = {
       ];
     });
     const head = [
-      'Processors a node',
-      'Memory a node',
+      'CPU cores per node',
+      'Memory per node',
       'Iterations/s',
       'Runs/s',
-      'Immediate job p95, ms',
-      'Nodes that fell',
+      'Manual run p95, ms',
+      'Nodes that died',
     ];
     return Promise.resolve({
       summary: '',
-      text: `## Why these factors
+      text: `## Choice of factors
 
-The study varies six things: whether users run jobs at once (the work that they wait for), the processor time and memory
-of a node (what a deployment pays for), the number of servers and agents (what it buys), and whether runs of a job may
-overlap (what the scheduler itself has to watch). Pilot runs chose the levels of the two limits: one limit changes at a
-time. The low memory limit is the lowest that was tried. The load runs on ${SHAPE.servers} servers and ${SHAPE.agents} agents; it is the study's, compressed to ${3 * STAGE_SECONDS} s.
+The study varies six factors: whether users run jobs on demand, each node's CPU limit and memory limit, the numbers of servers
+and of agents, and whether runs of a job may overlap. The levels of the two limits were chosen with the pilot runs below, which
+vary one limit at a time on Carillon. The low memory limit is the lowest that was tried. The pilot uses ${SHAPE.servers} servers, ${SHAPE.agents} agents and
+the overload workload, compressed to ${3 * STAGE_SECONDS} s.
 
 ${table(head, rows).join('\n')}`,
       plots: new Map(),

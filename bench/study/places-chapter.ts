@@ -19,18 +19,18 @@ export function writePlaces({ ran, asked }: Places): string {
     ]);
   const here = ran['where the call arrived'];
   const agent = ran['an agent'];
-  return `**Is a run faster where its call arrived?** ${compare('A run on the server that got the call', here, 'one that is dispatched to an agent', agent)}
-${compare('A call at the leader', asked['the leader'], 'one at another server, which forwards it', asked['another server'])}
+  return `**Is a run faster on the server that received the request?** ${compare('A run on the server that received the request', here, 'one dispatched to an agent', agent)}
+${compare('A request to the leader', asked['the leader'], 'one that another server forwards', asked['another server'])}
 
 ${table(
-  ['', 'Runs', 'Whole, ms', 'Forward, ms', 'Dispatch, ms', 'Execute and answer, ms'],
-  [...rows(ran, 'executed by'), ...rows(asked, 'asked')],
+  ['', 'Runs', 'Total, ms', 'Forward, ms', 'Dispatch, ms', 'Execute and answer, ms'],
+  [...rows(ran, 'executed by'), ...rows(asked, 'sent to')],
 )
   .join('\n')
-  .replace('by where', 'where')}
+  .replace('by where the call arrived', 'by the receiving server')}
 
-Here all five nodes have the tag of the job, and each server has one client. Chance decides which node executes a run, so
-all lines are of the same minute. After ± stand two standard errors.`;
+All five nodes match the job's tag, and each server has one client. Runs are placed at random, so all rows cover the same period.
+The ± figure is two standard errors.`;
 }
 
 /** `left` takes so much more or less than `right`, or nobody can tell. */
@@ -39,7 +39,7 @@ export function compare(left: string, one: Group, right: string, other: Group): 
   const differenceMs = one.meanMs - other.meanMs;
   const errorMs = ERRORS * Math.hypot(one.errorMs, other.errorMs);
   if (Math.abs(differenceMs) <= errorMs)
-    return `${left} takes as long as ${right}: the difference of ${writeNumber(Math.abs(differenceMs))} ms is within the error of ${writeNumber(errorMs)} ms.`;
+    return `${left} takes as long as ${right}: the difference of ${writeNumber(Math.abs(differenceMs))} ms is within the margin of error of ${writeNumber(errorMs)} ms.`;
   const word = differenceMs < 0 ? 'less' : 'more';
   return `${left} takes ${writeNumber(Math.abs(differenceMs))} ms ${word} than ${right} (${writeNumber(one.meanMs)} and ${writeNumber(other.meanMs)} ms).`;
 }
@@ -58,19 +58,19 @@ export function writeTechniques(results: readonly TechniqueResult[]): string {
   const factor = after.perSecond / Math.max(before.perSecond, 1e-9);
   const isAbove = (left: readonly number[], right: readonly number[]) => Math.min(...left) > Math.max(...right);
   const answer = isAbove(after.rates, before.rates)
-    ? `Yes: a job that is a function runs in a process that stays, and a cluster does ${writeNumber(factor)} times as many of them as of programs that start anew.`
+    ? `Yes: function jobs run in a long-lived process, and the cluster completes ${writeNumber(factor)} times as many of them as of jobs that spawn a program.`
     : isAbove(before.rates, after.rates)
-      ? `No: of jobs that are functions, which need no new process, a cluster does ${writeNumber(factor)} times as many as of programs.`
-      : `These rounds do not tell: a job that is a function, which needs no new process, ran ${writeNumber(factor)} times as often as a program, but the rounds overlap.`;
+      ? `No: the cluster completes only ${writeNumber(factor)} times as many function jobs, which need no new process, as jobs that spawn a program.`
+      : `Inconclusive: function jobs, which need no new process, ran ${writeNumber(factor)} times as often as programs, but the rounds overlap.`;
   const measured = (Object.keys(TECHNIQUES) as Technique[]).filter((technique) => of(technique).rates.length > 0);
   const rows = measured.map((technique) => {
     const { rates, perSecond, cpuMs } = of(technique);
     const range = `${writeNumber(rates[0] ?? 0)} to ${writeNumber(rates.at(-1) ?? 0)}`;
     return [technique, `${writeNumber(perSecond)}/s`, range, writeNumber(cpuMs)];
   });
-  return `**Does a technique against the bottleneck help?** ${answer}
+  return `**Does it help to avoid spawning a process?** ${answer}
 
-${table(['Each run starts', 'Median', 'Rounds', 'Processor time of a run, ms'], rows).join('\n')}
+${table(['Each run starts', 'Median', 'Range', 'CPU time per run, ms'], rows).join('\n')}
 
-It is a setting of the job, \`executor\`. All three run in turns on one cluster, with 32 clients.`;
+The job's \`executor\` field selects the variant. All three were measured in alternating rounds on one cluster, with 32 clients.`;
 }

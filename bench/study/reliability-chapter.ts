@@ -19,18 +19,18 @@ export async function writeReliability(measured: readonly Measured[]): Promise<C
   const usual = points.filter(({ servers }) => servers === 3);
   return {
     comparisons: [
-      comparison('Until jobs run again after the leading server is killed', usual, ({ runMs }) =>
+      comparison('Failover: median time to the first run after the leader is killed', usual, ({ runMs }) =>
         writeSeconds(runMs.middle),
       ),
-      comparison('Due times lost with each such kill', usual, ({ lost }) => writeNumber(lost)),
+      comparison('Scheduled runs lost per failover', usual, ({ lost }) => writeNumber(lost)),
     ],
     summary: answers.join(' '),
     story: writeStory(points),
-    text: writeText(points, answers),
+    text: writeText(points),
     plots: new Map([
       ['reliability.svg', await plot(speedAgainstOutage(points))],
       ['outage.svg', await plot(barsBySide(outageBars(points), 'Seconds until a job ran again'))],
-      ['share.svg', await plot(barsBySide(shareBars(points), '% of the speed of one server'))],
+      ['share.svg', await plot(barsBySide(shareBars(points), '% of single-server throughput'))],
     ]),
   };
 }
@@ -89,17 +89,16 @@ function writeBest(points: readonly Point[]): string[] {
   const fastest = points.toSorted((left, right) => right.perSecond.middle - left.perSecond.middle)[0];
   if (points.length < 2 || best === undefined || fastest === undefined) return [];
   const { side, servers, perSecond, runMs } = best;
-  const figures = `${writeNumber(perSecond.middle)} runs a second, and the first run ${writeSeconds(runMs.middle)} after a \`kill -9\` of the leader`;
+  const figures = `${writeNumber(perSecond.middle)} runs per second, and the first run ${writeSeconds(runMs.middle)} after \`kill -9\` of the leader`;
   const comparison =
     best === fastest
-      ? 'No other number of servers was faster.'
-      : `The fastest, ${writeServers(fastest.servers)}, did ${writeNumber(fastest.perSecond.middle)} runs a second, and took ${writeSeconds(fastest.runMs.middle)} to run again.`;
-  const choice =
-    servers === 1 ? `${side} does best with` : `If jobs must go on when a server is lost, ${side} does best with`;
+      ? 'No other cluster size was faster.'
+      : `With ${writeServers(fastest.servers)} it is fastest, at ${writeNumber(fastest.perSecond.middle)} runs per second, but takes ${writeSeconds(fastest.runMs.middle)} to recover.`;
+  const choice = servers === 1 ? `${side} does best with` : `For high availability, ${side} does best with`;
   return [`${choice} ${writeServers(servers)}: ${figures}. ${comparison}`];
 }
 
-function writeText(points: readonly Point[], answers: readonly string[]): string {
+function writeText(points: readonly Point[]): string {
   const rows = points.map((point) => [
     point.side,
     String(point.servers),
@@ -121,54 +120,52 @@ function writeText(points: readonly Point[], answers: readonly string[]): string
     'Late · missed · lost',
   ];
   const losses = SIDES.flatMap((side) => writeLosses(side, points));
-  return `## Performance against reliability
+  return `## Throughput and availability
 
-**Where is the best point between the two?** ${answers.join(' ')}
+![Throughput against the time to the first run after the leader was killed](../plots/reliability.svg)
 
-![Runs a second against the time to the first run after the leader was killed](../plots/reliability.svg)
+Each point is labelled with its number of servers, and its bar spans the shortest to the longest outage. Lower and further right
+is better.
 
-Each point is a number of servers, which stands beside it; the line through it goes from the shortest to the longest
-outage. Further right and lower is better.
-
-**Who needs how many servers?**
+**How many servers do you need?**
 
 ${AUDIENCES.flatMap((audience) => writeAudience(audience, points)).join('\n')}
 
-**What becomes of jobs that are due meanwhile?** ${losses.join(' ')}
+**What happens to runs scheduled during the outage?** ${losses.join(' ')}
 
 ${table(head, rows).join('\n')}
 
-Times after the kill are medians, with the longest in parentheses. *Longest gap* is the time between two runs of a job that
-is due each second. The last column has that job's nominal times for each kill: those that ran more than a second late,
-those that are recorded as missed, and those that did not run without any record.
+Times after the kill are medians, with the maximum in parentheses. *Longest gap* is the time between two runs of a job that is
+due every second. The last column counts that job's scheduled times per kill: those that ran more than a second late, those
+recorded as missed, and those that neither ran nor were recorded.
 
-**How it was measured.** Two agents run a shell echo for 32 clients that wait for the result, then for one. Then the leader's
-process gets \`kill -9\`, and is started again with its data ${writeSeconds(DOWN_MS)} later. Each line of the table has up to
-${Math.max(0, ...points.map(({ kills }) => kills))} kills. Meanwhile callers send new jobs and runs to the other servers without pause, and the first success counts. All
-nodes of Dkron know the addresses of all others: otherwise a server that is alone finds its agents half a minute later.`;
+**Method.** Two agents run a shell echo for 32 clients that wait for the result, then for one client. The leader is then killed
+with \`kill -9\` and restarted with its data ${writeSeconds(DOWN_MS)} later. Each row covers up to ${Math.max(0, ...points.map(({ kills }) => kills))} kills. During the outage, clients keep
+sending new jobs and runs to the other servers, and the first success is timed. Every Dkron node is given the addresses of all
+others; without them, a single server takes half a minute to find its agents.`;
 }
 
 function writeStory(points: readonly Point[]): string {
   const losses = SIDES.flatMap((side) => writeLostTimes(points.filter((point) => point.side === side)));
-  return `## What does a lost server cost?
+  return `## Failover
 
-One of the servers leads. Its process was killed, and started again ${writeSeconds(DOWN_MS)} later. Meanwhile somebody asked for new runs all the
-time. The bars show how long it took until one succeeded:
+The leader was killed and restarted ${writeSeconds(DOWN_MS)} later, while a client kept requesting runs. The bars show the median time until one
+succeeded:
 
 ![Seconds until a job ran again, with one, three and five servers](study/plots/outage.svg)
 
-With one server nothing runs until that server is back. With three or five, the others elect a new leader.
+With one server, nothing runs until it has restarted. With three or five, the others elect a new leader.
 
-Another job was due each second. A due time is lost if the job neither ran nor was recorded as missed. ${losses.join(' ')}
+Another job was due every second. A scheduled run counts as lost if it neither ran nor was recorded as missed. ${losses.join(' ')}
 
-## What do more servers cost?
+## The cost of more servers
 
-Each change must reach most of the servers before it counts, so more servers do less:
+Every change must be replicated to a quorum, so throughput falls as servers are added:
 
-![Share of the speed of one server, with one, three and five servers](study/plots/share.svg)
+![Share of single-server throughput, with one, three and five servers](study/plots/share.svg)
 
-Here all servers share two processors, so each further one takes time from the others. Three servers are for jobs that must go on
-when one is lost, five for those that must survive a second loss before the first server is back.`;
+All servers share two cores here, so each added server also takes CPU time from the others. Three servers tolerate one failure,
+and five tolerate two.`;
 }
 
 function writeLostTimes(points: readonly Point[]): string[] {
@@ -178,7 +175,7 @@ function writeLostTimes(points: readonly Point[]): string[] {
   return [
     points.every(({ lost }) => lost === 0)
       ? `${first.side} lost none.`
-      : `${first.side} lost some with each kill: ${numbers.join(', ')}.`,
+      : `${first.side} lost, on average per kill, ${numbers.join(', ')}.`,
   ];
 }
 
@@ -205,15 +202,15 @@ function writeLosses(side: Side, points: readonly Point[]): string[] {
   const own = points.filter((point) => point.side === side);
   if (own.length === 0) return [];
   const losses = own.filter(({ lost }) => lost > 0);
-  if (losses.length === 0) return [`${side} lost no nominal time: each ran, or is recorded as missed.`];
+  if (losses.length === 0) return [`${side} lost no scheduled runs: each one ran or was recorded as missed.`];
   const numbers = losses.map(({ servers, lost }) => `${writeNumber(lost)} with ${writeServers(servers)}`);
-  return [`${side} neither ran nor recorded some nominal times. Each kill lost ${numbers.join(', ')}.`];
+  return [`${side} neither ran nor recorded some scheduled runs. On average, each kill lost ${numbers.join(', ')}.`];
 }
 
 const AUDIENCES = [
-  { servers: 1, use: 'is for jobs that can wait until the init system has started the scheduler again' },
-  { servers: 3, use: 'are for jobs that must go on when a server is lost' },
-  { servers: 5, use: 'are for jobs that must go on when a second server is lost before the first is back' },
+  { servers: 1, use: 'is enough if jobs can wait for the init system to restart the scheduler' },
+  { servers: 3, use: 'tolerate the loss of one server' },
+  { servers: 5, use: 'tolerate the loss of two servers at once' },
 ] as const;
 
 function writeAudience({ servers, use }: (typeof AUDIENCES)[number], points: readonly Point[]): string[] {
@@ -222,7 +219,7 @@ function writeAudience({ servers, use }: (typeof AUDIENCES)[number], points: rea
     .map(({ side, perSecond, runMs }) => {
       const one = points.find((point) => point.side === side && point.servers === 1);
       const share = one === undefined || servers === 1 ? undefined : perSecond.middle / one.perSecond.middle;
-      const speed = share === undefined ? '' : `${percent(share)} of the speed of one server, `;
+      const speed = share === undefined ? '' : `${percent(share)} of single-server throughput, `;
       return `${side}: ${speed}first run after ${writeSeconds(runMs.middle)}`;
     });
   if (figures.length === 0) return [];
@@ -238,7 +235,7 @@ function speedAgainstOutage(points: readonly Point[]): TopLevelSpec {
     low: runMs.low / 1_000,
     high: runMs.high / 1_000,
   }));
-  const x = { field: 'speed', type: 'quantitative', title: 'Runs a second', scale: { zero: true } } as const;
+  const x = { field: 'speed', type: 'quantitative', title: 'Runs per second', scale: { zero: true } } as const;
   const y = {
     field: 'outage',
     type: 'quantitative',

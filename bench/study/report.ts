@@ -1,6 +1,6 @@
 /**
- * From the results of all parts: `bench/REPORT.md`, which tells the result to anybody, `bench/study/results/README.md`, which has all of it,
- * and their plots.
+ * Generates the summary (`bench/REPORT.md`), the full results (`bench/study/results/README.md`) and their plots from the
+ * stored results.
  */
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -38,41 +38,46 @@ function reportOf(chapters: readonly Chapter[], results: readonly Kept[], speed:
   return joined([
     `# What availability costs: Carillon and Dkron side by side
 
-Both start jobs on time, on many machines, and go on when a machine is lost: several servers agree on what is due, and agents do
-the work. Here both did the same work on the same machine, with three servers and two agents:`,
+Carillon and Dkron are both distributed job schedulers: servers agree through Raft on what is due, and agents run the jobs.
+This report compares them under the same workloads, each with three servers and two agents on one two-core machine. Carillon
+has higher throughput and fails over faster. Dkron needs less memory in normal operation, is cheaper when idle, and has the better
+median latency under overload.`,
     table(['', ...SIDES], rows).join('\n'),
     ...chapters.map(({ story = '' }) => story),
-    `## How this was measured
+    `## Method
 
-- All nodes and the load share one machine with two processors (${listed(results.map(({ machine }) => machine))}), which does nothing else.
-- Jobs a second, and the time of one job, were measured on ${speed.date} (${speed.machine}), in rounds in turns: the
-  figures are medians. All else was measured ${datesOf(results)}.
-- Dkron is its main branch at 3e5ce60, after 4.0.9. The builds of Carillon are named with the results.
-- [All results](study/results/README.md) have further questions, each table, and the commands that repeat them.`,
+- All nodes and the load generator share one otherwise idle virtual machine (${listed(results.map(({ machine }) => machine))}). Nothing was measured across a real network.
+- The throughput and single-client latency figures come from a separate run (${speed.machine}).
+- Dkron was built from its main branch at 3e5ce60, after 4.0.9.
+- [The full results](study/results/README.md) have every table, the Carillon commits and the commands to reproduce them.
+  [The benchmark suite](README.md#figures) lists the performance targets that Carillon meets and misses.`,
   ]);
 }
 
 function detailsOf(chapters: readonly Chapter[], results: readonly Kept[]): string {
-  const answers = chapters.map(({ summary }) => summary).filter(Boolean);
   return joined([
-    `# All results of the study
+    `# Full results of the study
 
-An unfinished study of Dkron asked what a scheduler that is built for availability costs in performance, and where the best point
-between the two is. This page answers its questions about Carillon, and compares Dkron wherever both can do the work. The
-[report](../../REPORT.md) has the result in short.`,
-    answers.map((summary) => `- ${summary}`).join('\n'),
+The study follows the design of an unfinished study of Dkron, which asked how much performance a scheduler gives up for high
+availability. This page answers the same questions for Carillon, and compares Dkron wherever it can run the same workload. For
+a summary, see [the report](../../REPORT.md).`,
     `## Method
 
-- **Source:** ${listed(results.map(({ commit }) => commit))}. Dkron is its main branch at 3e5ce60, after 4.0.9.
-- **Machine:** ${listed(results.map(({ machine }) => machine))}; measured ${datesOf(results)}.
-- All nodes, nats-server and the load share this machine, and nothing else runs on it. So an added node adds work, but no
-  processor.
-- A limit on a node's processor time or memory is one of the Linux kernel (cgroups), as containers have it.
-- \`DKRON=PATH npm run study\` repeats all of it, shows how long it still takes, and goes on after an interruption. The files beside
-  this page have every single result.`,
+- **Source:** Carillon at ${listed(results.map(({ commit }) => commit))}; Dkron's main branch at 3e5ce60, after 4.0.9.
+- **Machine:** ${listed(results.map(({ machine }) => machine))}.
+- All nodes, nats-server and the load generator share this otherwise idle machine, so adding a node adds work but no CPU.
+- CPU and memory limits are enforced with Linux cgroups, as in containers.
+- \`DKRON=PATH npm run study\` repeats the study, and resumes after an interruption. The JSON files in this directory hold the
+  raw results.`,
     writeFailures(results),
-    ...chapters.map(({ text }) => text.trim()),
+    ...chapters.map(sectionOf),
   ]);
+}
+
+/** Puts a chapter's summary directly below its heading. */
+function sectionOf({ text, summary }: Chapter): string {
+  const [heading = '', ...rest] = text.trim().split('\n\n');
+  return [heading, summary, ...rest].filter(Boolean).join('\n\n');
 }
 
 function joined(paragraphs: readonly string[]): string {
@@ -83,17 +88,11 @@ function listed(values: readonly string[]): string {
   return [...new Set(values)].join(', ');
 }
 
-function datesOf(results: readonly Kept[]): string {
-  const dates = results.map(({ date }) => date.slice(0, 10)).sort();
-  const [first, last] = [dates[0], dates.at(-1)];
-  return first === last ? `on ${first}` : `from ${first} to ${last}`;
-}
-
-/** A figure without them would flatter whoever failed. */
+/** Omitting failed measurements silently would flatter the side that failed. */
 function writeFailures(results: readonly Kept[]): string {
   const lines = results.flatMap(({ key, error }) =>
     error === undefined ? [] : [`- ${key}: ${error}`.split('\n', 1)[0] ?? ''],
   );
   if (lines.length === 0) return '';
-  return `**Measurements that failed** are missing in the figures below:\n\n${lines.join('\n')}`;
+  return `**Failed measurements** are missing from the figures below:\n\n${lines.join('\n')}`;
 }

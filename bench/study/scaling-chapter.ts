@@ -31,26 +31,24 @@ export async function writeScaling(sides: readonly SideResults[]): Promise<Chapt
       .filter((curve) => curve.series === series)
       .map(say)
       .join(' ');
-  const agents = each('agents', (curve) => gain(curve, 'agent'));
-  const servers = each('servers', (curve) => gain(curve, 'server'));
   const questions = [
-    ['What do more clients bring?', each('clients', clientsText)],
+    ['More clients', each('clients', clientsText)],
     [
-      'What do more agents bring?',
+      'More agents',
       each('agents', (curve) => `${gain(curve, 'agent')}${machineText(curve, 'agent') || peakText(curve, 'agent')}`),
     ],
     [
-      'What do more servers cost?',
+      'More servers',
       each('servers', (curve) => `${gain(curve, 'server')}${machineText(curve, 'server')}`),
-      'One server leads, and each change must reach a majority before it counts. Servers that share processors cost more: see the first chapter.',
+      'There is only one leader, and every change must be replicated to a quorum. For servers without CPU limits, see [Throughput and availability](#throughput-and-availability).',
     ],
     [
-      'What if a job runs on every agent?',
+      'A job that runs on every agent',
       each('every-agent', (curve) => `${gain(curve, 'agent')}${machineText(curve, 'agent')}`),
-      'Each execution counts.',
+      'Each execution counts as one job.',
     ],
-    ['What does an idle node cost?', idleTable(sides)],
-    ['The coefficients of the law', lawTable(curves), LAW],
+    ['The cost of an idle node', idleTable(sides)],
+    ['Fitted coefficients', lawTable(curves), LAW],
   ] as const;
   const answers = questions
     .filter(([, answer]) => answer !== '')
@@ -60,22 +58,19 @@ export async function writeScaling(sides: readonly SideResults[]): Promise<Chapt
     columns: 2,
     concat: PLOTTED.flatMap(({ series, title }) => panelOf(series, title, curves)),
   });
-  return { summary: `${agents} ${servers}`.trim(), text, plots: new Map([['scaling.svg', svg]]) };
+  return { summary: '', text, plots: new Map([['scaling.svg', svg]]) };
 }
 
-const INTRODUCTION = `## How far it scales
+const INTRODUCTION = `## Scalability
 
-A client runs a shell echo, waits for its end, and begins anew. All nodes share the processors of one machine, so a node
-that is added brings none with it. Therefore each agent may use ${LIMITS.agent} of a processor where agents are added, and each
-server ${LIMITS.server} where servers are: a new node brings its own part, as it would on a machine of its own, until the machine
-is full. The study expects more agents to bring speed, until they cost more than they bring, and more servers to cost
-speed. nats-server, which carries the messages of Carillon alone, has no limit. Points are medians, the curves the
-Universal Scalability Law.
+Each client runs a shell echo, waits for the result, and repeats. All nodes share one machine, so a new node adds no CPU. To
+imitate separate machines, each agent is limited to ${LIMITS.agent} cores in the agent series, and each server to ${LIMITS.server} cores in the server
+series. Absolute rates in those series are therefore low. nats-server, which only Carillon uses, has no limit, which favours
+Carillon. Points are medians, and the curves are fits of the Universal Scalability Law (USL).
 
-![Runs a second over clients, agents and servers](../plots/scaling.svg)`;
-const LAW = `X(N) = λN / (1 + α(N−1) + βN(N−1)): λ is what the law gives for N = 1, α the contention, β the cost of coherency. Where
-R² is below ${FITTING}, the points do not follow the law, and its coefficients say little. Where the machine is full, they
-describe the machine as well.`;
+![Runs per second over clients, agents and servers](../plots/scaling.svg)`;
+const LAW = `X(N) = λN / (1 + α(N−1) + βN(N−1)), where λ is the fitted throughput at N = 1, α is contention and β is the coherency cost. If R²
+is below ${FITTING}, the fit is poor and the coefficients mean little. If the machine is saturated, they also reflect the machine.`;
 
 interface Point {
   readonly n: number;
@@ -109,16 +104,16 @@ function curveOf(side: Side, series: Series, all: readonly Sample[]): readonly C
 
 function clientsText({ side, points, first }: Curve): string {
   const best = points.reduce((most, point) => (point.perSecond > most.perSecond ? point : most));
-  return `${side} serves ${writeNumber(first.perSecond)} runs a second to ${count(first.n, 'client')} and the most, ${writeNumber(best.perSecond)}, to ${best.n}.`;
+  return `${side} serves ${writeNumber(first.perSecond)} runs per second to ${count(first.n, 'client')}, and its best rate, ${writeNumber(best.perSecond)}, to ${best.n}.`;
 }
 
 function gain({ side, first, last }: Curve, node: NodeKind): string {
-  return `With ${count(last.n, node)} ${side} runs ${compare(last.perSecond, first.perSecond)} with ${count(first.n, node)} (${writeNumber(last.perSecond)} and ${writeNumber(first.perSecond)} a second).`;
+  return `With ${count(last.n, node)}, ${side} runs ${compare(last.perSecond, first.perSecond)} with ${count(first.n, node)} (${writeNumber(last.perSecond)} and ${writeNumber(first.perSecond)} per second).`;
 }
 
 function machineText({ points }: Curve, node: NodeKind): string {
   const full = points.find(({ busy }) => busy > FULL);
-  return full === undefined ? '' : ` From ${count(full.n, node)} on the machine is full, and limits it.`;
+  return full === undefined ? '' : ` The machine is saturated from ${count(full.n, node)} on.`;
 }
 
 /** Nothing where the law does not describe the points. */
@@ -126,8 +121,8 @@ function peakText({ last, law }: Curve, node: NodeKind): string {
   if (law === undefined || law.fit < FITTING) return '';
   const peak = peakOf(law, last.n);
   return peak === undefined
-    ? ` No limit is in sight.`
-    : ` By the law ${count(Math.round(peak), node)} would bring the most.`;
+    ? ` The fit shows no peak.`
+    : ` The fit predicts a peak at ${count(Math.round(peak), node)}.`;
 }
 
 /** Undefined if it lies so far beyond the measured N that the law cannot know. */
@@ -153,14 +148,12 @@ function idleTable(sides: readonly SideResults[]): string {
       const costOf = (measure: 'cpuMsPerSecond' | 'mebibytes') => {
         const at = (n: number) => median(own.filter((use) => use.n === n).map((use) => use[measure]));
         const each = (at(high) - at(low)) / (high - low);
-        return each <= 0
-          ? 'less than can be measured'
-          : `${writeNumber(each)} ${measure === 'mebibytes' ? 'MiB' : 'ms'}`;
+        return each <= 0 ? 'too small to measure' : `${writeNumber(each)} ${measure === 'mebibytes' ? 'MiB' : 'ms'}`;
       };
       return [[`${side}, one more ${kind}`, costOf('cpuMsPerSecond'), costOf('mebibytes')]];
     }),
   );
-  return rows.length === 0 ? '' : table(['', 'Processor time, each second', 'Memory'], rows).join('\n');
+  return rows.length === 0 ? '' : table(['', 'CPU time per second', 'Memory'], rows).join('\n');
 }
 
 function lawTable(curves: readonly Curve[]): string {
@@ -169,7 +162,7 @@ function lawTable(curves: readonly Curve[]): string {
     const title = PLOTTED.find((one) => one.series === series)?.title ?? series;
     const peak = peakOf(law, last.n);
     const coefficients = [law.lambda, law.alpha, law.beta, law.fit].map(writeNumber);
-    return [[title, side, ...coefficients, peak === undefined ? 'none in sight' : writeNumber(peak)]];
+    return [[title, side, ...coefficients, peak === undefined ? 'none' : writeNumber(peak)]];
   });
   return rows.length === 0 ? '' : table(['N', '', 'λ', 'α', 'β', 'R²', 'Peak at N'], rows).join('\n');
 }

@@ -40,43 +40,38 @@ export async function readSpeed(): Promise<Speed> {
 }
 
 function writeSpeed(measured: Speed): Chapter {
-  const { date, machine, command, warmUpSeconds, rounds, timesDkron, slowestPerSecond } = measured;
+  const { machine, command, warmUpSeconds, rounds, timesDkron, slowestPerSecond } = measured;
   const sides = SIDES.map((side) => ({ side, ...measured.sides[side] }));
   const line = (what: string, of: (speed: SideSpeed) => string) => [what, ...sides.map(of)];
-  const { Carillon: own, Dkron: other } = measured.sides;
-  const slower = `This is a virtual machine, which has slower minutes: in its slowest round Carillon ran ${slowestPerSecond} jobs each second.`;
   return {
     comparisons: [
-      comparison('Jobs a second', sides, ({ perSecond }) => `**${writeNumber(perSecond)}**`),
-      comparison('One job, from the request to its result', sides, ({ p50Ms }) => `${writeNumber(p50Ms)} ms`),
+      comparison('Shell jobs per second, 32 clients', sides, ({ perSecond }) => `**${writeNumber(perSecond)}**`),
+      comparison('Median latency from request to result, 1 client', sides, ({ p50Ms }) => `${writeNumber(p50Ms)} ms`),
     ],
-    summary: `Once warm, Carillon runs ${writeNumber(timesDkron)} times as many jobs as Dkron in the median round; their medians are ${writeNumber(own.perSecond)} and ${writeNumber(other.perSecond)} a second.`,
-    story: `## How fast are they?
+    summary: `After warm-up, Carillon runs ${writeNumber(timesDkron)} times as many jobs as Dkron (the median of the per-round ratios).`,
+    story: `## Throughput and latency
 
-A client asks for a job that prints one line, waits for its result, and asks again. With 32 such clients Carillon ran ${writeNumber(own.perSecond)} jobs each second, and
-Dkron ${writeNumber(other.perSecond)}. With a single client, half of the results came within ${writeNumber(own.p50Ms)} ms from Carillon, and within ${writeNumber(other.p50Ms)} ms from Dkron.
+Each client runs a job that prints one line, waits for the result, and repeats. The figures are medians of ${rounds} alternating rounds.
 
-Both had been at work for ${warmUpSeconds} seconds. Carillon runs on Node.js, which compiles a program while it works, so a cluster that has
-just started is slower. ${slower}`,
-    text: `## Speed once warm
+Both clusters were warmed up for ${warmUpSeconds} seconds. Carillon relies on the Node.js JIT compiler, so a newly started cluster is slower.
+The machine's speed also varies: in its slowest round, Carillon ran ${slowestPerSecond} jobs per second.`,
+    text: `## Speed after warm-up
 
 ${table(
   ['', ...SIDES],
   [
     line('shell echo, 32 clients', ({ perSecond }) => `${writeNumber(perSecond)}/s`),
     line('shell echo, 1 client, p50', ({ p50Ms }) => `${writeNumber(p50Ms)} ms`),
-    line('processor time of a run, 32 clients', ({ cpuMsOfRun }) => `${writeNumber(cpuMsOfRun)} ms`),
-    line(
-      'processor time while nothing is to do',
-      ({ idleMsPerSecond }) => `${writeNumber(idleMsPerSecond)} ms a second`,
-    ),
+    line('CPU time per run, 32 clients', ({ cpuMsOfRun }) => `${writeNumber(cpuMsOfRun)} ms`),
+    line('CPU time when idle', ({ idleMsPerSecond }) => `${writeNumber(idleMsPerSecond)} ms/s`),
   ],
 ).join('\n')}
 
-Three servers and two agents each, medians of ${rounds} rounds in turns: \`${command}\`, on ${date}, ${machine}. ${slower}
+Each side has three servers and two agents (${machine}). The figures are medians of ${rounds} alternating rounds of
+\`${command}\`. Carillon's slowest round reached ${slowestPerSecond}/s.
 
-The chapters below measure clusters that had worked for some seconds only, or whose processor time is limited. So compare
-their rates among themselves.`,
+The sections below measure clusters that had only a few seconds of warm-up or a CPU limit. Their rates are lower, and comparable
+only within a section.`,
     plots: new Map(),
   };
 }

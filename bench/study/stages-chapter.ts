@@ -62,7 +62,7 @@ const msOfRun = ({ msEach }: Load) => [...msEach].reduce((sum, [role, ms]) => su
 
 /** Not each machine has Caddy. */
 function balancerText({ shares }: Load): string {
-  return shares.has('balancer') ? 'through the balancer of our Compose file' : 'without a balancer';
+  return shares.has('balancer') ? 'through the load balancer from the Compose file' : 'without a load balancer';
 }
 
 function writeWay(loads: readonly Load[]): string {
@@ -78,18 +78,18 @@ function writeWay(loads: readonly Load[]): string {
   ]);
   const total = ['**all**', ...loads.map((load) => writeNumber(wholeMs(load)))];
   const head = loads.map(({ clients }) => `${clientsText(clients)}, ms`);
-  return `**How long is a run in each stage?** With ${clientsText(most.clients)} it is longest in "${longest?.name}": ${writeNumber(most.stagesMs[longest?.name ?? 'schedule'])} of ${writeNumber(wholeMs(most))} ms.
+  return `**Where does a run spend its time?** With ${clientsText(most.clients)}, the longest stage is "${longest?.name}": ${writeNumber(most.stagesMs[longest?.name ?? 'schedule'])} of ${writeNumber(wholeMs(most))} ms.
 
 ${table(
-  ['Stage', ...head, `Waiting with ${most.clients}`, `Done by, busy with ${most.clients}`],
+  ['Stage', ...head, `Queueing at ${most.clients}`, `Component, utilization at ${most.clients}`],
   [...rows, [...total, first === undefined ? '' : waiting(wholeMs(first), wholeMs(most)), '']],
 ).join('\n')}
 
 ![Share of each stage](../plots/stages.svg)
 
-Clients run an echo by hand, ${balancerText(most)}, on three servers and two agents, and wait for its
-result. The nodes note when a run passes which place; the figures are means. Waiting is all that a stage takes longer
-than with ${clientsText(first?.clients ?? 1)}. Carillon chooses the node before the servers agree, so one entry of the log holds both.`;
+Clients start a shell echo ${balancerText(most)}, on three servers and two agents, and wait for the
+result. The nodes timestamp each stage, and the figures are means. Queueing is the share of a stage's time beyond what it takes
+with ${clientsText(first?.clients ?? 1)}. Carillon picks the node before replication, so one log entry covers both the run and its assignment.`;
 }
 
 const FULL = 0.9;
@@ -103,18 +103,18 @@ export function fillsFirst(loads: readonly Load[]): string {
   const full = loads.find(({ shares }) => (shares.get('processors') ?? 0) >= FULL);
   const limit = writeNumber(most.perSecond / Math.max(shareOf(thread), 1e-9));
   if (shareOf(thread) >= FULL)
-    return `The first part of Carillon to fill is ${busiest}: it is busy ${percent(shareOf(thread))} of the time with ${clientsText(most.clients)}, at ${writeNumber(most.perSecond)} runs a second.`;
+    return `Carillon's bottleneck is ${busiest}: it is busy ${percent(shareOf(thread))} of the time with ${clientsText(most.clients)}, at ${writeNumber(most.perSecond)} runs per second.`;
   if (full !== undefined)
-    return `No single stage of Carillon fills first: the processors do, which all nodes share here. With ${clientsText(full.clients)} they are ${percent(full.shares.get('processors') ?? 0)} busy. The busiest thread, ${busiest}, has work for ${percent(shareOf(thread))} of the time; on machines of their own it would fill first, at about ${limit} runs a second.`;
-  return `No part of Carillon is full with ${clientsText(most.clients)}. The busiest thread is ${busiest} with ${percent(shareOf(thread))}; it would be full at about ${limit} runs a second.`;
+    return `The bottleneck is the CPU that all nodes share here, not one stage of Carillon. With ${clientsText(full.clients)}, the cores are ${percent(full.shares.get('processors') ?? 0)} busy. The busiest thread, ${busiest}, is busy ${percent(shareOf(thread))} of the time with ${clientsText(most.clients)}; by extrapolation, on separate machines it would saturate at about ${limit} runs per second.`;
+  return `No part of Carillon is saturated with ${clientsText(most.clients)}. The busiest thread is ${busiest} with ${percent(shareOf(thread))}; it would saturate at about ${limit} runs per second.`;
 }
 
 const COSTS: Readonly<Record<string, readonly Role[]>> = {
   'to start and run programs': ['agents: main thread', 'agents: host of programs', 'programs'],
-  'to schedule, agree and store': ['leader: consensus thread', 'other servers: consensus thread'],
-  'to answer clients': ['servers: main thread'],
-  'to carry messages': ['nats-server'],
-  'for compiling, tidying memory and writing to disk': ['other threads of the nodes'],
+  'to schedule, replicate and store': ['leader: consensus thread', 'other servers: consensus thread'],
+  'to serve clients': ['servers: main thread'],
+  'in NATS': ['nats-server'],
+  'for JIT compilation, garbage collection and disk writes': ['other threads of the nodes'],
 };
 
 /** Savings begin with the largest of these. */
@@ -123,7 +123,7 @@ function costText(load: Load): string {
     .map(([what, roles]) => ({ what, ms: roles.reduce((sum, role) => sum + (load.msEach.get(role) ?? 0), 0) }))
     .sort((left, right) => right.ms - left.ms)
     .map(({ what, ms }) => `${writeNumber(ms)} ms ${what}`);
-  return `With ${clientsText(load.clients)} a run costs ${writeNumber(msOfRun(load))} ms of processor time: ${costs.join(', ')}.`;
+  return `With ${clientsText(load.clients)}, a run costs ${writeNumber(msOfRun(load))} ms of CPU time: ${costs.join(', ')}.`;
 }
 
 function writeFull(loads: readonly Load[]): string {
@@ -140,15 +140,15 @@ function writeFull(loads: readonly Load[]): string {
     ];
   });
   const clients = loads.map((load) => clientsText(load.clients));
-  return `**Which stage is the bottleneck?** ${fillsFirst(loads)} ${costText(most)}
+  return `**Where does the CPU time go?** ${costText(most)}
 
-${table(['Busy', ...clients, `Kept waiting with ${most.clients}`, 'Full at', 'Processor time of a run, ms'], rows).join('\n')}
+${table(['Utilization', ...clients, `Waiting for CPU at ${most.clients}`, 'Saturates at', 'CPU time per run, ms'], rows).join('\n')}
 
 ![Busy threads](../plots/busy.svg)
 
-Shares are those of one processor, for each thread or process; the last line is the mean of all processors, with the
-load itself, and the sum of the nodes' time. A thread is kept waiting while it could go on, but others have the
-processors. "Full at" divides the runs a second by the busy share.`;
+Utilization is the share of one core, per thread or process. The last row has the mean of all cores, including the load
+generator, and the nodes' total CPU time. *Waiting for CPU* is time in which a thread was runnable but not running. *Saturates
+at* is an extrapolation: throughput divided by utilization.`;
 }
 
 function writeBeside(loads: readonly Load[], others: readonly Load[]): string {
@@ -160,8 +160,8 @@ function writeBeside(loads: readonly Load[], others: readonly Load[]): string {
     );
     return [[clientsText(load.clients), ...cells]];
   });
-  return `**And Dkron?** It does not tell its stages apart, but the whole compares: runs a second, median time, and processor time
-of a run, by the same clients, ${balancerText(last(loads))}.
+  return `**How does Dkron compare?** It does not report its stages, so only the totals are compared. Each cell has throughput, median
+latency and CPU time per run, measured with the same clients ${balancerText(last(loads))}.
 
 ${table(['', 'Carillon', 'Dkron'], rows).join('\n')}`;
 }
@@ -179,7 +179,7 @@ function plotStages(loads: readonly Load[]): Promise<string> {
         field: 'ms',
         type: 'quantitative',
         stack: 'normalize',
-        title: 'share of the time of a run',
+        title: 'share of total run time',
         axis: { format: '%' },
       },
       color: {

@@ -1,5 +1,5 @@
 /** The load of the study as it stands, three minutes long, on Carillon and on Dkron. */
-import { table, writeNumber } from '../markdown.ts';
+import { percent, table, writeNumber } from '../markdown.ts';
 import type { Timing } from './load.ts';
 import { type Loaded, measureLoad } from './loaded.ts';
 import type { Outcomes } from './outcomes.ts';
@@ -24,17 +24,25 @@ export const workload: Part<Loaded> = {
     const summary = sides
       .map(
         ({ side, run, failedPercent }) =>
-          `Under the study's load ${side} ran ${writeNumber(run.count)} immediate jobs in three minutes, ${run.count === 0 ? '' : `95 % of them within ${writeSeconds(run.p95Ms)}, `}and failed ${writeNumber(failedPercent)} % of the calls.`,
+          `${side} completed ${writeNumber(run.count)} manual runs in three minutes${run.count === 0 ? '' : ` (median ${writeSeconds(run.p50Ms)}, p95 ${writeSeconds(run.p95Ms)})`}, and ${writeNumber(failedPercent)} % of its requests failed.`,
       )
       .join(' ');
     const comparisons = [
-      comparison('Jobs that users got done in three minutes of overload', sides, ({ run }) => writeNumber(run.count)),
-      comparison('Requests that failed meanwhile', sides, ({ failedPercent }) => `${writeNumber(failedPercent)} %`),
+      comparison('Overload: manual runs completed in three minutes', sides, ({ run }) => writeNumber(run.count)),
+      comparison('Overload: median latency of those runs', sides, ({ run }) => writeSeconds(run.p50Ms)),
+      comparison('Overload: p95 latency of those runs', sides, ({ run }) => writeSeconds(run.p95Ms)),
+      comparison('Overload: failed requests', sides, ({ failedPercent }) => `${writeNumber(failedPercent)} %`),
+      comparison('Overload: scheduled runs missed', sides, ({ outcomes }) =>
+        outcomes === undefined
+          ? 'not recorded'
+          : `${writeNumber(outcomes.missed)} of ${writeNumber(outcomes.expected)}`,
+      ),
+      comparison('Overload: peak memory of a server', sides, (facts) => `${writeNumber(facts.serverMebibytes)} MiB`),
     ];
     return Promise.resolve({
       comparisons,
       summary,
-      story: sides.length === 0 ? '' : writeStory(sides, results.get('Carillon')?.outcomes),
+      story: sides.length === 0 ? '' : writeStory(results.get('Carillon')?.outcomes),
       text: writeText(sides, results.get('Carillon')?.outcomes),
       plots: new Map(),
     });
@@ -49,9 +57,10 @@ interface Facts {
   readonly serverMebibytes: number;
   readonly cpus: number;
   readonly ended: number;
+  readonly outcomes: Outcomes | undefined;
 }
 
-function factsOf({ load, nodes, runs }: Loaded): Facts {
+function factsOf({ load, nodes, runs, outcomes }: Loaded): Facts {
   const { make, run } = load.calls;
   const failed = make.failed + run.failed;
   const servers = Object.entries(nodes).filter(([name]) => /^s\d+$/.test(name));
@@ -61,58 +70,59 @@ function factsOf({ load, nodes, runs }: Loaded): Facts {
     run,
     failedPercent: (100 * failed) / Math.max(1, failed + make.count + run.count),
     runs,
+    outcomes,
     serverMebibytes: Math.max(...servers.map(([, { mebibytesMax }]) => mebibytesMax)),
     cpus: all.reduce((sum, { cpus }) => sum + cpus, 0),
     ended: all.filter(({ ended }) => ended).length,
   };
 }
 
-function writeStory(sides: readonly (Facts & { readonly side: string })[], outcomes: Outcomes | undefined): string {
-  const waits = sides.map(({ side, run }) => `${writeSeconds(run.p95Ms)} (${side})`).join(' and ');
+function writeStory(outcomes: Outcomes | undefined): string {
   const recorded =
     outcomes === undefined
       ? ''
-      : ` Carillon has a recorded outcome for ${outcomes.open + outcomes.without === 0 ? 'each' : 'most'} of the ${writeNumber(outcomes.expected)} times at which its jobs were due: most were missed, and say so.`;
-  return `## What if there is too much to do?
+      : `\n\nCarillon gives manual runs priority, and missed ${percent(outcomes.missed / outcomes.expected)} of the scheduled runs. It recorded an outcome for ${outcomes.open + outcomes.without === 0 ? 'every scheduled run' : 'most scheduled runs'}; Dkron does not record runs that did not happen.`;
+  return `## Overload
 
-For three minutes up to 60 users made jobs that are due every two seconds, ran each of them at once, and waited for the result.
-That is far more than two processors can do. Of the results that came, 95 % took up to ${waits}.${recorded}`;
+For three minutes, up to 60 users each repeatedly created a job that is due every two seconds, ran it manually, and waited for
+the result. That is far more work than two cores can do. The latencies cover only the requests that succeeded.${recorded}`;
 }
 
 function writeText(sides: readonly (Facts & { readonly side: string })[], outcomes: Outcomes | undefined): string {
   const line = (title: string, value: (facts: Facts) => string) => [title, ...sides.map(value)];
-  return `## The load of the study
+  return `## Overload
 
-Three servers and two agents serve users who come and go: none to 20 in the first minute, 60 in the second, none again at
-the end of the third. Each of them makes a job that echoes every two seconds and stays, runs it at once, waits for the
-result, and begins anew. So the work that is due only grows.
+Three servers and two agents serve a changing number of users: rising to 20 in the first minute and 60 in the second, then
+falling to none in the third. Each user repeatedly creates a job that echoes every two seconds, runs it manually, and waits for
+the result. The jobs are never deleted, so the scheduled load only grows. Each side was measured once, and the latencies cover
+only the requests that succeeded.
 
 ${table(
   ['', ...sides.map(({ side }) => side)],
   [
-    line('Immediate jobs that users had an answer to', ({ run }) => writeNumber(run.count)),
-    line('Immediate job: p50, p95, longest', ({ run }) =>
-      [run.p50Ms, run.p95Ms, run.maxMs].map(writeSeconds).join(', '),
+    line('Manual runs completed', ({ run }) => writeNumber(run.count)),
+    line('Manual run: p50, p95, max', ({ run }) => [run.p50Ms, run.p95Ms, run.maxMs].map(writeSeconds).join(', ')),
+    line('Creating a job: p50, p95, max', ({ make }) =>
+      [make.p50Ms, make.p95Ms, make.maxMs].map(writeSeconds).join(', '),
     ),
-    line('New job: p50, p95, longest', ({ make }) => [make.p50Ms, make.p95Ms, make.maxMs].map(writeSeconds).join(', ')),
-    line('Calls that failed or took over a minute', ({ failedPercent }) => `${writeNumber(failedPercent)} %`),
-    line('Runs that had succeeded when the load ended', ({ runs }) => writeNumber(runs)),
-    line('Memory of the largest server', ({ serverMebibytes }) => `${writeNumber(serverMebibytes)} MiB`),
-    line('Processors in use, all nodes', ({ cpus }) => writeNumber(cpus)),
-    line('Nodes that fell', ({ ended }) => String(ended)),
+    line('Requests that failed or took over a minute', ({ failedPercent }) => `${writeNumber(failedPercent)} %`),
+    line('Successful runs of all kinds when the load ended', ({ runs }) => writeNumber(runs)),
+    line('Peak memory of the largest server', ({ serverMebibytes }) => `${writeNumber(serverMebibytes)} MiB`),
+    line('CPU cores used, all nodes', ({ cpus }) => writeNumber(cpus)),
+    line('Nodes that died', ({ ended }) => String(ended)),
   ],
 ).join('\n')}
 
-**What happens to immediate jobs when all nodes are busy?** Carillon queues them ahead of scheduled work: of five slots
-that come free, four go to runs by hand. A scheduled run that finds no slot until its next nominal time is recorded as
-missed, with the reason. Each server holds up to 10,000 calls that wait, and refuses further ones at once.${writeOutcomes(outcomes)}`;
+**What happens to manual runs when all nodes are busy?** Carillon queues them ahead of scheduled runs: they get four of every
+five free slots. A scheduled run that finds no slot before the job's next scheduled time is recorded as missed, with the reason.
+Each server holds up to 10,000 waiting requests, and rejects further ones immediately.${writeOutcomes(outcomes)}`;
 }
 
 function writeOutcomes(outcomes: Outcomes | undefined): string {
   if (outcomes === undefined) return '';
   const { expected, ran, skipped, missed, open, without } = outcomes;
   const [all, did, passed, late, none] = [expected, ran, skipped, missed, open + without].map(writeNumber);
-  return `\n\n**What became of the scheduled times?** Far more fell due than the machine can run: of ${all} nominal times ${did} ran, ${passed} were skipped, ${late} were missed, and ${none} have no outcome. Dkron does not record times that did not run.`;
+  return `\n\n**What happened to the scheduled runs?** Far more fell due than the machine can run. Of ${all} scheduled runs in Carillon, ${did} ran, ${passed} were skipped, ${late} were missed, and ${none} have no outcome. Dkron does not record runs that did not happen.`;
 }
 
 function writeSeconds(ms: number): string {

@@ -16,6 +16,6 @@ test('a price is that of the processors and the memory in use', async () => {
   // (1 × 0.04048 + 1 × 0.004445) / 3,600 × 10 s; (0.1 × 0.04048 + 0.004445) / 3,600 × 500 s, and × 730 h.
   assert.equal(
     summary,
-    '1,000 runs on Carillon cost 0.00012 USD with 32 clients and 0.0012 USD if two jobs are due each second; a month of its idle cluster costs 6.20 USD.',
+    '1,000 runs on Carillon cost 0.00012 USD with 32 clients and 0.0012 USD with two jobs due every second; its idle cluster costs 6.20 USD a month.',
   );
 });

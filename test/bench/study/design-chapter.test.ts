@@ -16,7 +16,7 @@ test('the summary names the strongest factors, even if a pair explains more', as
 
   assert.match(
     summary,
-    /^Of six factors, CPU limit changes the number of runs most \(\d+ % of the variation\), before agents/,
+    /^Of six factors, CPU limit affects throughput most \(\d+ % of the variation\), followed by agents/,
   );
   assert.match(text, /compressed to 30 s, once/);
 });

@@ -39,12 +39,12 @@ test('the chapter names the largest parts of a server, and how it grows beside D
 
   assert.match(
     chapter.summary,
-    /takes 95 MiB .* heap of the main thread \(50 MiB\) and the code and other files \(45 MiB\)/,
+    /uses 95 MiB .* heap of the main thread \(50 MiB\) and the code and other files \(45 MiB\)/,
   );
   assert.match(
     chapter.text,
-    /With 10,000 jobs a server of Carillon takes 20 MiB more than without any; .* as much as before/,
+    /With 10,000 jobs, a Carillon server uses 20 MiB more than without any; .* as much as before/,
   );
-  assert.match(chapter.text, /a server of Dkron takes 10 MiB less than without any; .* 70 MiB more than before them/);
+  assert.match(chapter.text, /a Dkron server uses 10 MiB less than without any; .* 70 MiB more than before them/);
   assert.equal((await writeMemory(new Map())).plots.size, 0);
 });

@@ -9,10 +9,10 @@ test('the best point is the fewest servers whose outage is about the shortest', 
 
   assert.match(
     summary,
-    /^If jobs must go on when a server is lost, Carillon does best with three servers: 300 runs a second, .* 0\.4 s after/,
+    /^For high availability, Carillon does best with three servers: 300 runs per second, .* 0\.4 s after/,
   );
-  assert.match(summary, /The fastest, one server, did 400 runs a second, and took 7 s to run again/);
-  assert.match(text, /\*\*Three servers\*\* are .* 75 % of the speed of one server, first run after 0\.4 s/);
+  assert.match(summary, /With one server it is fastest, at 400 runs per second, but takes 7 s to recover/);
+  assert.match(text, /\*\*Three servers\*\* tolerate .* 75 % of single-server throughput, first run after 0\.4 s/);
   assert.match(plots.get('reliability.svg') ?? '', /^<svg/);
 });
 
@@ -21,15 +21,18 @@ test('one server is the best point if more do not shorten the outage', async () 
 
   const { summary } = await reliability.write(byKey('Dkron', results));
 
-  assert.match(summary, /^Dkron does best with one server: .*No other number of servers was faster\.$/);
+  assert.match(summary, /^Dkron does best with one server: .*No other cluster size was faster\.$/);
 });
 
 test('the chapter says whether nominal times were lost', async () => {
   const kept = await reliability.write(byKey('Carillon', { 1: resultOf(400, 7_000) }));
   const lost = await reliability.write(byKey('Dkron', { 1: resultOf(400, 7_000, 7), 3: resultOf(300, 400) }));
 
-  assert.match(kept.text, /Carillon lost no nominal time/);
-  assert.match(lost.text, /Dkron neither ran nor recorded some nominal times\. Each kill lost 7 with one server\./);
+  assert.match(kept.text, /Carillon lost no scheduled runs/);
+  assert.match(
+    lost.text,
+    /Dkron neither ran nor recorded some scheduled runs\. On average, each kill lost 7 with one server\./,
+  );
 });
 
 test('a chapter without enough results gives no answer', async () => {

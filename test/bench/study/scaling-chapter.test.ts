@@ -6,10 +6,10 @@ import type { IdleUse, Sample, Series } from '../../../bench/study/scaling-trial
 test('the chapter says how many times as many jobs more agents run, and where the machine limits them', async () => {
   const samples = [1, 2, 3, 5, 8].map((n) => sample('agents', n, 10 * n, n < 5 ? 0.5 : 1));
 
-  const { summary, text, plots } = await writeScaling([{ side: 'Carillon', samples, idle: [] }]);
+  const { text, plots } = await writeScaling([{ side: 'Carillon', samples, idle: [] }]);
 
-  assert.match(summary, /^With 8 agents Carillon runs 8 times as many jobs as with 1 agent \(80 and 10 a second\)\.$/);
-  assert.match(text, /From 5 agents on the machine is full, and limits it\.$/m);
+  assert.match(text, /^With 8 agents, Carillon runs 8 times as many jobs as with 1 agent \(80 and 10 per second\)\. /m);
+  assert.match(text, /The machine is saturated from 5 agents on\.$/m);
   assert.deepEqual([...plots.keys()], ['scaling.svg']);
 });
 
@@ -22,23 +22,23 @@ test('while the machine has room, the chapter says how many agents would bring t
     { side: 'Dkron', samples: peaking, idle: [] },
   ]);
 
-  assert.match(text, /Carillon runs .* No limit is in sight\./);
-  assert.match(text, /Dkron runs .* By the law 10 agents would bring the most\./);
+  assert.match(text, /Carillon runs .* The fit shows no peak\./);
+  assert.match(text, /Dkron runs .* The fit predicts a peak at 10 agents\./);
 });
 
 test('the chapter says how many jobs fewer more servers run, or that they run as many', async () => {
   const fewer = [1, 3, 5, 7].map((n) => sample('servers', n, 100 - 5 * n));
   const same = [1, 3, 5, 7].map((n) => sample('servers', n, 100 + n / 2));
 
-  const { summary, text } = await writeScaling([
+  const { text } = await writeScaling([
     { side: 'Carillon', samples: fewer, idle: [] },
     { side: 'Dkron', samples: same, idle: [] },
   ]);
 
-  assert.match(summary, /With 7 servers Carillon runs 32 % fewer jobs than with 1 server/);
-  assert.match(summary, /With 7 servers Dkron runs as many jobs as with 1 server/);
-  assert.doesNotMatch(text, /the machine is full, and limits it/);
-  assert.doesNotMatch(text, /What do more agents bring/);
+  assert.match(text, /With 7 servers, Carillon runs 32 % fewer jobs than with 1 server/);
+  assert.match(text, /With 7 servers, Dkron runs as many jobs as with 1 server/);
+  assert.doesNotMatch(text, /The machine is saturated/);
+  assert.doesNotMatch(text, /More agents/);
 });
 
 test('an idle node costs what a cluster with more of them takes more', async () => {

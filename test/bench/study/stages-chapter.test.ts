@@ -10,9 +10,12 @@ test('the report names what fills first: a thread, the processors, or nothing ye
   const shared = fillsFirst(loadsOf([load(8, { machine: 920 }), load(64, { machine: 990, 's1 consensus': 400 })]));
   const nothing = fillsFirst(loadsOf([load(64, { machine: 500, 's2 main': 300, 's1 main': 100 })]));
 
-  assert.match(full, /^The first part of Carillon to fill is "leader: consensus thread": it is busy 95 %/);
-  assert.match(shared, /With 8 clients they are 92 % busy.*"leader: consensus thread".*at about 250 runs a second/);
-  assert.match(nothing, /^No part.*"servers: main thread" with 20 %; it would be full at about 500 runs/);
+  assert.match(full, /^Carillon's bottleneck is "leader: consensus thread": it is busy 95 %/);
+  assert.match(
+    shared,
+    /With 8 clients, the cores are 92 % busy.*"leader: consensus thread".*at about 250 runs per second/,
+  );
+  assert.match(nothing, /^No part.*"servers: main thread" with 20 %; it would saturate at about 500 runs/);
 });
 
 test('the chapter has a section for each result that is there, and all rounds count', async () => {
@@ -26,7 +29,7 @@ test('the chapter has a section for each result that is there, and all rounds co
 
   assert.match(
     chapter.text,
-    /With 8 clients a run costs 3 ms of processor time: 2 ms to start and run programs, 1 ms to sch/,
+    /With 8 clients, a run costs 3 ms of CPU time: 2 ms to start and run programs, 1 ms to sch/,
   );
   assert.match(chapter.text, /\| processors \| 20 % \| 80 % \|/);
   assert.match(chapter.text, /\| 8 clients \| 100\/s, 9 ms, .*\| 100\/s, 9 ms, 5 ms \|/);
@@ -47,7 +50,7 @@ test('a technique helps if its slowest round beats the fastest one without it', 
   const before = [round('a program', 100), round('a program', 120)];
 
   assert.match(writeTechniques([...before, round('a function', 240)]), /\*\* Yes: .* 2\.18 times as many/);
-  assert.match(writeTechniques([...before, round('a function', 110)]), /\*\* These rounds do not tell: /);
+  assert.match(writeTechniques([...before, round('a function', 110)]), /\*\* Inconclusive: /);
   assert.match(writeTechniques([...before, round('a function', 55)]), /\*\* No: .* 0\.5 times as many/);
 });
 

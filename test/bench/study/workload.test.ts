@@ -4,7 +4,11 @@ import type { Loaded } from '../../../bench/study/loaded.ts';
 import { workload } from '../../../bench/study/workload.ts';
 
 test('calls that failed do not count as served, however many there were', async () => {
-  const { summary, text } = await workload.write(
+  const {
+    summary,
+    text,
+    comparisons = [],
+  } = await workload.write(
     new Map([
       ['Carillon', resultOf(13_000, 0)],
       ['Dkron', resultOf(0, 90_000)],
@@ -13,10 +17,15 @@ test('calls that failed do not count as served, however many there were', async 
 
   assert.match(
     summary,
-    /Carillon ran 13,000 immediate jobs in three minutes, 95 % of them within 500 ms, and failed 0 %/,
+    /Carillon completed 13,000 manual runs in three minutes \(median 100 ms, p95 500 ms\), and 0 % of its/,
   );
-  assert.match(summary, /Dkron ran 0 immediate jobs in three minutes, and failed 100 % of the calls/);
-  assert.match(text, /of 100 nominal times 60 ran, 10 were skipped, 20 were missed, and 10 have no outcome/);
+  assert.match(summary, /Dkron completed 0 manual runs in three minutes, and 100 % of its requests failed/);
+  assert.match(
+    text,
+    /Of 100 scheduled runs in Carillon, 60 ran, 10 were skipped, 20 were missed, and 10 have no outcome/,
+  );
+  const figureOf = (title: RegExp) => comparisons.find(({ what }) => title.test(what))?.values.Carillon;
+  assert.deepEqual([figureOf(/median latency/), figureOf(/runs missed/)], ['100 ms', '20 of 100']);
 });
 
 function resultOf(count: number, failed: number): Loaded {
