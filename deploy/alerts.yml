@@ -99,7 +99,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           description: "After the loss of one of three servers, the next loss stops everything. Start the node again."
-          runbook: docs/disaster-recovery.md#replace-a-server
+          runbook: docs/disaster-recovery.md#recovery-scenarios
 
       - alert: CarillonNodeUnnamed
         expr: up{job="carillon"} == 1 unless on (job, instance) carillon_cluster_info

@@ -19,7 +19,8 @@ export const PROBLEMS: Readonly<Record<ErrorCode, Row>> = {
   invalid: {
     status: 400,
     title: 'The request is not valid',
-    meaning: 'The request is invalid: `errors` lists each field, its value and what is allowed. Nothing was stored.',
+    meaning:
+      'The request is invalid: `errors` lists each field, its value and what is allowed. Nothing was stored. The status is 408 if the request took too long to arrive or its `Carillon-Until` has passed.',
   },
   unauthorized: {
     status: 401,

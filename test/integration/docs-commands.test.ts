@@ -106,6 +106,7 @@ const NOTES: Readonly<Record<string, readonly Note[]>> = {
       before: 'carillon dev; until_up; carillon job put --name backup --schedule @daily --command date',
     },
     { begins: 'kill', before: 'begin_jobs_of_similar_names', after: 'one_of_them_has_ended' },
+    { begins: 'carillon job unquarantine', before: 'carillon job put --name backup --schedule @daily --command date' },
   ],
 };
 
