@@ -1,6 +1,6 @@
-# Alerts for Prometheus: name this file under `rule_files`. The scrape job of the nodes must be named `carillon`, and may have
-# several clusters: `carillon_cluster_info` says to which one a node belongs. Upgrade all nodes before you load this file.
-# The numbers are a starting point. docs/reference/alerts.md lists these alerts with the pages that help.
+# Prometheus alert rules: add this file to `rule_files`. The scrape job must be named `carillon`. It may cover several
+# clusters, which `carillon_cluster_info` tells apart. Upgrade all nodes before loading this file.
+# The thresholds are a starting point. docs/reference/alerts.md lists the alerts with their runbooks.
 groups:
   - name: carillon-jobs
     rules:
@@ -10,7 +10,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $value | printf "%.0f" }} runs ended as {{ $labels.outcome }} in the last 10 minutes'
-          description: "Jobs failed after all their retries. `carillon run failures` lists them with exit code and last line."
+          description: "Runs failed after all retries. `carillon run failures` lists them with their exit code and last output line."
           runbook: docs/operations.md#daily-checks
 
       - alert: CarillonJobFailing
@@ -19,7 +19,7 @@ groups:
           severity: warning
         annotations:
           summary: "The last run of {{ $labels.job_name }} ended as {{ $labels.status }}"
-          description: "Names the job that fails, until a run succeeds. Only for jobs that `job-metrics` shows."
+          description: "Fires until a run of the job succeeds. Covers only the jobs selected by `job-metrics`."
           runbook: docs/operations.md#daily-checks
 
       - alert: CarillonTimeMissed
@@ -27,8 +27,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Jobs did not run at {{ $value | printf "%.0f" }} due times: {{ $labels.reason }}'
-          description: "Jobs did not run when they were due. `carillon job missed` lists them, and `carillon job why` says more."
+          summary: '{{ $value | printf "%.0f" }} scheduled runs were missed: {{ $labels.reason }}'
+          description: "Jobs did not run when they were due. `carillon job missed` lists them, and `carillon job why` gives details."
           runbook: docs/troubleshooting.md#a-job-did-not-run
 
       - alert: CarillonRunsWait
@@ -37,8 +37,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A run has waited for a place for {{ $value | humanizeDuration }}"
-          description: "No node has a free slot for the run, or a limit has too few units. `carillon run list --active` shows what waits."
+          summary: "A run has been queued for {{ $value | humanizeDuration }}"
+          description: "No node has a free slot for the run, or a limit has too few units. `carillon run list --active` shows queued runs."
           runbook: docs/troubleshooting.md#a-job-did-not-run
 
       - alert: CarillonMessagesWait
@@ -47,8 +47,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A message has waited for its receiver for {{ $value | humanizeDuration }}"
-          description: "A receiver does not accept messages, so nobody is told of jobs that fail. `carillon message list` says why."
+          summary: "A notification has been undelivered for {{ $value | humanizeDuration }}"
+          description: "A notification channel is failing, so job failures may go unnoticed. `carillon message list` shows why."
           runbook: docs/notifications.md#rules
 
       - alert: CarillonMessagesLost
@@ -56,8 +56,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $value | printf "%.0f" }} messages were given up in the last hour'
-          description: "Somebody was not told of a job. `carillon message list` says who, and why."
+          summary: '{{ $value | printf "%.0f" }} notifications were abandoned in the last hour'
+          description: "Notifications could not be delivered. `carillon message list` shows the recipients and errors."
           runbook: docs/notifications.md#rules
 
       - alert: CarillonWorkLost
@@ -66,7 +66,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $value | printf "%.0f" }} executions were lost with their nodes'
-          description: "Nodes died while jobs ran there. Only jobs with `on_lost: retry` run again."
+          description: "Nodes died while running jobs. Only jobs with `on_lost: retry` are retried."
           runbook: docs/operations.md#failure-modes
 
       - alert: CarillonSlotsFull
@@ -76,7 +76,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} has had no free slot for 10 minutes"
-          description: "Runs wait for a slot. Add agents, raise `slots`, or look for jobs that do not end."
+          description: "Runs are waiting for a slot. Add agents, raise `slots`, or look for hung jobs."
           runbook: docs/troubleshooting.md#a-job-hangs
 
   - name: carillon-cluster
@@ -87,8 +87,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "The cluster {{ $labels.cluster_name }} has no leader, or two servers that believe to lead"
-          description: "No job fires. `carillon health` names the reason; check NATS first. If you took the cluster away, the alert ends after a day."
+          summary: "The cluster {{ $labels.cluster_name }} has no leader, or more than one server claims to lead"
+          description: "No jobs are being scheduled. `carillon health` gives the reason; check NATS first. For a decommissioned cluster, the alert clears after a day."
           runbook: docs/troubleshooting.md#no-leader
 
       - alert: CarillonNodeDown
@@ -97,8 +97,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: "After the loss of one of three servers, the next loss stops everything. Start the node again."
+          summary: "{{ $labels.instance }} is not responding"
+          description: "With one of three servers down, another failure stops the cluster. Restart the node."
           runbook: docs/disaster-recovery.md#recovery-scenarios
 
       - alert: CarillonNodeUnnamed
@@ -107,8 +107,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} does not say to which cluster it belongs"
-          description: "Most alerts leave the node out. Upgrade it, or load the `alerts.yml` of its version."
+          summary: "{{ $labels.instance }} does not report its cluster name"
+          description: "Most alerts ignore this node. Upgrade it, or load the `alerts.yml` of its version."
           runbook: docs/monitoring.md#alerts
 
       - alert: CarillonNodeFailed
@@ -117,8 +117,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The {{ $labels.kind }} {{ $labels.node_name }} is gone"
-          description: "The leader does not hear the node, which did not stop in order. Start it again; after a day the alert ends by itself."
+          summary: "The {{ $labels.kind }} {{ $labels.node_name }} is unreachable"
+          description: "The leader lost contact with the node, which did not shut down gracefully. Restart it; otherwise the alert clears after a day."
           runbook: docs/operations.md#failure-modes
 
       - alert: CarillonNatsGone
@@ -127,8 +127,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} has lost NATS ({{ $labels.connection }})"
-          description: "Without NATS nothing fires. `api` serves clients; the other connections link the nodes."
+          summary: "{{ $labels.instance }} is disconnected from NATS ({{ $labels.connection }})"
+          description: "Jobs cannot be scheduled without NATS. `api` serves clients; the other connections link the nodes."
           runbook: docs/operations.md#failure-modes
 
       - alert: CarillonNatsMessagesDropped
@@ -137,7 +137,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} dropped NATS messages for jobs: {{ $labels.reason }}"
-          description: "Messages on `nats_subjects` started no run. The log of the server shows the job and the error."
+          description: "Messages on `nats_subjects` started no run. The server log shows the job and the error."
           runbook: docs/nats.md#bursts-and-dropped-messages
 
       - alert: CarillonNatsMessagesWait
@@ -155,8 +155,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} was disconnected from NATS while subscribed to subjects of jobs"
-          description: "Messages may have been lost. Look for `Slow Consumer` in the log of NATS."
+          summary: "{{ $labels.instance }} was disconnected from NATS while subscribed to job subjects"
+          description: "Messages may have been lost. Look for `Slow Consumer` in the NATS log."
           runbook: docs/nats.md#bursts-and-dropped-messages
 
       - alert: CarillonElections
@@ -164,7 +164,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The servers of {{ $labels.cluster_name }} began {{ $value | printf "%.0f" }} elections in 10 minutes'
+          summary: '{{ $labels.cluster_name }} had {{ $value | printf "%.0f" }} leader elections in 10 minutes'
           description: "NATS is unstable, or disks or machines are too slow."
           runbook: docs/troubleshooting.md#no-leader
 
@@ -183,8 +183,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Two servers of {{ $labels.cluster_name }} have different states"
-          description: "The log of the servers says which one is wrong."
+          summary: "Server states have diverged in {{ $labels.cluster_name }}"
+          description: "The server logs show which server is wrong."
           runbook: docs/disaster-recovery.md#state-divergence
 
       - alert: CarillonJobQuarantined
@@ -210,7 +210,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The leader of {{ $labels.cluster_name }} removed a server that was gone for too long"
+          summary: "The leader of {{ $labels.cluster_name }} removed a server that was unreachable for too long"
           description: "`remove-gone-after` removed it. Replace the server."
           runbook: docs/operations.md#add-and-remove-servers
 
@@ -220,8 +220,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} holds {{ $value | printf "%.0f" }} results that no leader has confirmed'
-          description: "Results do not reach a leader. At 50,000 the node refuses work."
+          summary: '{{ $labels.instance }} holds {{ $value | printf "%.0f" }} unacknowledged results'
+          description: "Results are not reaching the leader. At 50,000 the node refuses work."
           runbook: docs/troubleshooting.md#no-leader
 
       - alert: CarillonBackupLate
@@ -230,7 +230,7 @@ groups:
           severity: warning
         annotations:
           summary: "A backup of the cluster {{ $labels.cluster_name }} has been overdue for {{ $value | humanizeDuration }}"
-          description: "The leader makes no backup, and its log says why."
+          description: "Scheduled backups are not completing. The leader's log shows why."
           runbook: docs/backup.md#scheduled-backups
 
   - name: carillon-machines
@@ -241,7 +241,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B free on its disk"
-          description: "Make room soon."
+          description: "Free up disk space soon."
           runbook: docs/operations.md#low-disk-space
 
       - alert: CarillonDiskFull
@@ -251,7 +251,7 @@ groups:
           severity: critical
         annotations:
           summary: "The disk of {{ $labels.instance }} is nearly full"
-          description: "Less than `min-free-mib` is free, so new jobs are refused and soon no work starts. Make room now."
+          description: "Less than `min-free-mib` is free: new jobs are rejected, and runs will soon stop starting. Free up disk space now."
           runbook: docs/operations.md#low-disk-space
 
       - alert: CarillonDiskSlow
@@ -260,8 +260,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} for a write"
-          description: "The disk is too slow for a server: each change waits for it."
+          summary: "Disk writes on {{ $labels.instance }} take {{ $value | humanizeDuration }}"
+          description: "The disk is too slow for a server: every change waits for it."
           runbook: docs/troubleshooting.md#no-leader
 
       - alert: CarillonClockWrong
@@ -270,8 +270,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The clock of {{ $labels.instance }} differs by {{ $value | humanizeDuration }}"
-          description: "Correct the clock of the leader. Until then the clocks of the other servers count."
+          summary: "The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
+          description: "Correct the leader's clock. Until then, the cluster uses the time of the other servers."
           runbook: docs/operations.md#clock-skew
 
       - alert: CarillonThreadStuck
@@ -280,8 +280,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "The thread {{ $labels.thread }} of {{ $labels.instance }} does not answer"
-          description: "The machine is far too busy, or the node hangs. Restart the node if this lasts."
+          summary: "The {{ $labels.thread }} thread of {{ $labels.instance }} is not responding"
+          description: "The machine is overloaded, or the node is hung. Restart the node if this persists."
           runbook: docs/operations.md#graceful-shutdown
 
   - name: carillon-messages
@@ -291,8 +291,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} dropped messages of a node that does not belong here: {{ $labels.reason }}"
-          description: "A node has another cluster key, cluster or version."
+          summary: "{{ $labels.instance }} dropped messages from a foreign node: {{ $labels.reason }}"
+          description: "A node has a different cluster key, cluster or version."
           runbook: docs/operations.md#credential-rotation
 
       - alert: CarillonMessageRepeated
@@ -300,8 +300,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} received messages of nodes a second time"
-          description: "Somebody repeats messages of nodes: change the NATS password of the nodes. Or a copy of a data directory runs."
+          summary: "{{ $labels.instance }} received replayed cluster messages"
+          description: "Either cluster traffic is being replayed (change the nodes' NATS password), or a node is running on a copied data directory."
           runbook: docs/operations.md#credential-rotation
 
       - alert: CarillonNatsSlow
@@ -309,7 +309,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "NATS does not keep up with {{ $labels.instance }}"
+          summary: "NATS cannot keep up with {{ $labels.instance }}"
           description: "Messages between nodes were dropped. Give NATS a faster machine or network."
           runbook: docs/troubleshooting.md#no-leader
 
@@ -318,8 +318,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} dropped messages that NATS does not carry"
-          description: "Raise `max_payload` of NATS, then restart NATS."
+          summary: "{{ $labels.instance }} dropped messages that are too large for NATS"
+          description: "Raise `max_payload` in the NATS configuration, then restart NATS."
           runbook: docs/nats.md#nats-server-configuration
 
       - alert: CarillonServerErrors
@@ -328,6 +328,6 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Calls of {{ $labels.operation }} have failed with {{ $labels.status }} for 10 minutes"
-          description: "503: no leader; 507: the disks are nearly full; 500: a bug, which the log describes."
+          summary: "{{ $labels.operation }} requests have been failing with {{ $labels.status }} for 10 minutes"
+          description: "503: no leader; 507: low disk space; 500: a bug, see the server log."
           runbook: docs/troubleshooting.md#no-leader

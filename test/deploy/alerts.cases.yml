@@ -97,7 +97,7 @@ tests:
           - exp_labels: { severity: warning, job: carillon, cluster_name: prod, outcome: failed }
             exp_annotations:
               summary: 1 runs ended as failed in the last 10 minutes
-              description: "Jobs failed after all their retries. `carillon run failures` lists them with exit code and last line."
+              description: "Runs failed after all retries. `carillon run failures` lists them with their exit code and last output line."
               runbook: docs/operations.md#daily-checks
       - alertname: CarillonRunFailed
         eval_time: 15m
