@@ -1,5 +1,5 @@
 /** The signed-in user's permissions. The UI uses them only to hide actions; the server enforces them. */
-import type { Whoami } from '../src/api/rows/access.ts';
+import type { Whoami } from '../src/api/rows/access-answers.ts';
 import { isAtLeast } from '../src/jobs/role.ts';
 import { ACTS, type Act } from './acts.ts';
 import { SMALLEST, useApi } from './data.ts';

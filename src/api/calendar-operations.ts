@@ -9,7 +9,7 @@ import type { Answer, ApiContext, Call } from './call.ts';
 import { parseJson, shorten } from './json-text.ts';
 import { invalid } from './problem.ts';
 import { readJobsQuery } from './query.ts';
-import type { CalendarAnswer } from './rows/calendars.ts';
+import type { CalendarAnswer } from './rows/calendar-answers.ts';
 import { done, submit } from './submit.ts';
 
 export const CALENDARS = {

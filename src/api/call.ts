@@ -22,7 +22,7 @@ import type { Tokens } from './access/tokens.ts';
 import type { Backend } from './backend/backend.ts';
 import type { JsonOut } from './json-text.ts';
 import type { Gap, OutputPiece } from './output-text.ts';
-import type { Tested } from './rows/messages.ts';
+import type { Tested } from './rows/message-answers.ts';
 import type { OperationRow } from './rows/row.ts';
 import type { writeRun } from './views-json.ts';
 

@@ -9,7 +9,7 @@ import { shorten } from './json-text.ts';
 import { OPERATIONS } from './operation-table.ts';
 import { unknownJob } from './problem.ts';
 import { readFields } from './query.ts';
-import type { Messages, Tested, WaitingMessage } from './rows/messages.ts';
+import type { Messages, Tested, WaitingMessage } from './rows/message-answers.ts';
 import { writeInstantOrNull } from './views-json.ts';
 
 const LIMIT = 100;

@@ -1,6 +1,6 @@
 /** The calendars page. A calendar lists the days and hours when the jobs that use it do not run. */
 import { type ReactNode, useState } from 'react';
-import type { CalendarAnswer } from '../../src/api/rows/calendars.ts';
+import type { CalendarAnswer } from '../../src/api/rows/calendar-answers.ts';
 import { CLOSURE } from '../../src/jobs/calendar.ts';
 import { part } from '../api.ts';
 import { useApi, useOrders } from '../data.ts';

@@ -1,7 +1,7 @@
 /** The job form: common fields first, the rest in a collapsible section. */
 import { useContext, useState } from 'react';
 import { Link } from 'wouter';
-import type { CalendarAnswer } from '../../src/api/rows/calendars.ts';
+import type { CalendarAnswer } from '../../src/api/rows/calendar-answers.ts';
 import type { ExecutorKind } from '../../src/jobs/options/executor-kind.ts';
 import { EXECUTORS } from '../../src/jobs/options/executor-kinds.ts';
 import { useApi } from '../data.ts';

@@ -1,6 +1,6 @@
 /** Lists undelivered notifications with their errors. Hidden if there are none. */
 import { Link } from 'wouter';
-import type { Messages, WaitingMessage } from '../../src/api/rows/messages.ts';
+import type { Messages, WaitingMessage } from '../../src/api/rows/message-answers.ts';
 import { part } from '../api.ts';
 import { useApi } from '../data.ts';
 import { fromNow, useNow } from '../time.ts';

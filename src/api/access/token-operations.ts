@@ -13,7 +13,7 @@ import { type Access, type Answer, type ApiContext, type Call, clockIn, warningH
 import { parseJson, shorten, shortenValue } from '../json-text.ts';
 import { OPERATIONS, QUERY_EVERYWHERE } from '../operation-table.ts';
 import { FAULTS_MAX, invalid } from '../problem.ts';
-import type { TokenAnswer, Whoami } from '../rows/access.ts';
+import type { TokenAnswer, Whoami } from '../rows/access-answers.ts';
 import { done, submit } from '../submit.ts';
 import { writeInstantOrNull } from '../views-json.ts';
 import type { Rights } from './identify.ts';

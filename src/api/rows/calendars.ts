@@ -1,20 +1,9 @@
 /** Operation definitions and the response schema for calendars. */
 
-import { listOf, object, optional, text, time, type ValueOf } from '../../base/shape.ts';
+import { listOf } from '../../base/shape.ts';
 import { plain } from '../query-kinds.ts';
 import { type OperationRow, param } from './row.ts';
-
-export const CALENDAR = object(
-  {
-    name: text('the name that jobs use in `calendars`'),
-    closed: listOf(text('such as `2026-12-25`, `12-25`, `sat` or `mon-fri 18:00-24:00`')),
-    created_at: time('creation time'),
-    modified_at: time('last update time'),
-    by: optional(text('who last updated it')),
-  },
-  'Calendar',
-);
-export type CalendarAnswer = ValueOf<typeof CALENDAR>;
+import { CALENDAR } from './calendar-answers.ts';
 
 export const CALENDAR_OPERATIONS = {
   calendars: {

@@ -1,44 +1,9 @@
 /** Operation definitions and response schemas for notifications. */
 
-import { listOf, object, orNull, text, time, type ValueOf, whole, word } from '../../base/shape.ts';
-import { HAPPENINGS, type Happening } from '../../jobs/happening.ts';
+import { listOf } from '../../base/shape.ts';
 import { numberUpTo, plain } from '../query-kinds.ts';
 import { type OperationRow, param } from './row.ts';
-
-const WHAT = [...(Object.keys(HAPPENINGS) as Happening[]), 'output'] as const;
-
-const UNDELIVERED = object({ receiver: text('the channel name or email address'), error: text('why delivery failed') });
-
-export const WAITING_MESSAGE = object(
-  {
-    what: word(WHAT, 'the event type; `output` is job output sent to the processors of the job'),
-    job: text('the name of the job'),
-    run: orNull(text('the run ID, or null')),
-    since: time('when it happened'),
-    tried_at: orNull(time('time of the last delivery attempt, or null')),
-    tries: whole('number of delivery attempts'),
-    next_try_at: orNull(time('time of the next delivery attempt; null if abandoned')),
-    undelivered: listOf(UNDELIVERED, 'the channels that have not received it'),
-  },
-  'WaitingMessage',
-);
-export type WaitingMessage = ValueOf<typeof WAITING_MESSAGE>;
-
-export const MESSAGES = object(
-  {
-    given_up: whole('notifications abandoned in the last week, after a day of retries'),
-    waiting: whole('notifications awaiting delivery'),
-    items: listOf(WAITING_MESSAGE, 'abandoned notifications, newest first, then pending ones'),
-  },
-  'Messages',
-);
-export type Messages = ValueOf<typeof MESSAGES>;
-
-export const TESTED = object({
-  receiver: text('the channel name or email address'),
-  error: orNull(text('why delivery failed; null on success')),
-});
-export type Tested = ValueOf<typeof TESTED>;
+import { MESSAGES, TESTED } from './message-answers.ts';
 
 export const MESSAGE_OPERATIONS = {
   'message-list': {

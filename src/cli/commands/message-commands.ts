@@ -1,6 +1,6 @@
 /** `carillon message`: lists undelivered notifications and sends test notifications. */
 import type { Command } from 'commander';
-import type { Messages, Tested, WaitingMessage } from '../../api/rows/messages.ts';
+import type { Messages, Tested, WaitingMessage } from '../../api/rows/message-answers.ts';
 import { parseItems, parseReply } from '../../client/client.ts';
 import { acts, asks, type ClientFlags, clientGroup, given } from './client-command.ts';
 import { table, when } from './output.ts';

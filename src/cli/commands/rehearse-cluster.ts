@@ -1,6 +1,6 @@
 /** Reads the cluster's jobs, nodes and run history as input for a rehearsal. */
 import { readCheckedJob } from '../../api/job-document.ts';
-import type { CalendarAnswer } from '../../api/rows/calendars.ts';
+import type { CalendarAnswer } from '../../api/rows/calendar-answers.ts';
 import type { Limit, Member } from '../../api/rows/cluster-answers.ts';
 import type { ListedRun } from '../../api/rows/run-answers.ts';
 import { parseItems, parseReply } from '../../client/client.ts';
