@@ -10,12 +10,14 @@ export class Refusal extends Error {
   readonly status: number;
   readonly faults: readonly Fault[];
   readonly code: string | undefined;
+  readonly reason: Problem['reason'];
 
-  constructor(status: number, message: string, { errors = [], code }: Partial<Problem> = {}) {
+  constructor(status: number, message: string, { errors = [], code, reason }: Partial<Problem> = {}) {
     super(message);
     this.status = status;
     this.faults = errors;
     this.code = code;
+    this.reason = reason;
   }
 }
 

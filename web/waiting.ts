@@ -1,7 +1,6 @@
 /** Loads queued runs and finds the jobs whose runs have been queued for a long time. */
 import { useMemo } from 'react';
 import type { ListedRun } from '../src/api/rows/run-answers.ts';
-import { WAIT_WORDS } from '../src/jobs/outcome-words.ts';
 import { query } from './api.ts';
 import type { Failure } from './api-types.ts';
 import { type Page, useApi } from './data.ts';
@@ -10,7 +9,6 @@ import { WAITS_LONG_MS } from './words.ts';
 
 const RUNS_MAX = 500;
 const LOOK_MS = 10_000;
-const HELD = [WAIT_WORDS.paused, WAIT_WORDS.disabled];
 
 /** Newest first. */
 export function usePending(): Page<ListedRun> | undefined {
@@ -27,7 +25,8 @@ export function useWaiting(failures: readonly Failure[]): readonly ListedRun[] {
     // Runs are listed newest first, so the oldest is set last.
     for (const run of runs ?? []) {
       const isLong = run.waiting_since !== null && nowMs - Date.parse(run.waiting_since) >= WAITS_LONG_MS;
-      if (isLong && !failing.has(run.job) && !HELD.some((words) => run.why?.endsWith(words))) oldest.set(run.job, run);
+      const isHeld = run.blocked_by === 'paused' || run.blocked_by === 'disabled';
+      if (isLong && !failing.has(run.job) && !isHeld) oldest.set(run.job, run);
     }
     return [...oldest.values()];
   }, [failures, runs, nowMs]);

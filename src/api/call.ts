@@ -162,7 +162,9 @@ export async function mustBeKnownToAll({ backend }: ApiContext, what: string, le
   // In a new cluster the level may have risen too recently to be on disk.
   await backend.catchUp();
   if (await isKnown()) return;
-  throw new CodedError('conflict', `not every server knows ${what} yet: upgrade the others first`);
+  throw new CodedError('conflict', `not every server knows ${what} yet: upgrade the others first`, {
+    reason: 'upgrade-pending',
+  });
 }
 
 /** As in Dkron, a flag is set if it is present at all. Over NATS, `false` unsets it. */

@@ -56,7 +56,11 @@ export async function explainTime(context: ApiContext, call: Call): Promise<Answ
       await heldRun(context, call.name),
       await waitingRun(context, { job: call.name, words, told: run?.run.id }),
     ].join(''),
-    steps: steps.map((step) => ({ at: writeInstant(step.atMs), text: step.text })),
+    steps: steps.map((step) => ({
+      at: writeInstant(step.atMs),
+      text: step.text,
+      ...(step.isWait ? { is_wait: true } : {}),
+    })),
     run: run?.run.id ?? null,
     previous: previousMs === null ? null : writeInstant(previousMs),
     next: nextMs === null ? null : writeInstant(nextMs),

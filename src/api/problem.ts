@@ -1,5 +1,5 @@
 /** Error responses: maps error codes to HTTP statuses and RFC 9457 problem+json bodies. */
-import { CodedError, type ErrorCode, type Fault } from '../base/errors.ts';
+import { CodedError, type ErrorCode, type ErrorReason, type Fault } from '../base/errors.ts';
 import type { Log, LogFields } from '../base/telemetry.ts';
 import type { Answer } from './call.ts';
 import { type JsonOut, shorten, shortenValue } from './json-text.ts';
@@ -130,7 +130,7 @@ export function notReadyYet(reason: string): Answer {
 /** Unexpected errors become `internal`, and are logged with the message `what`. */
 export function problemOf(error: unknown, log: Log, what: string, fields: LogFields = {}): Answer {
   if (error instanceof RefusalError || (error instanceof CodedError && error.code !== 'internal'))
-    return problem(error.code, error.message, { faults: error.faults });
+    return problem(error.code, error.message, { faults: error.faults, reason: error.reason });
   log.error(what, { ...fields, error: error instanceof Error ? (error.stack ?? error.message) : String(error) });
   return problem('internal', "internal error: see the node's log for details");
 }
@@ -141,7 +141,12 @@ export class RefusalError extends CodedError {}
 export function problem(
   code: ErrorCode,
   detail: string,
-  options: { readonly faults?: readonly Fault[]; readonly status?: number; readonly job?: JsonOut } = {},
+  options: {
+    readonly faults?: readonly Fault[];
+    readonly reason?: ErrorReason | undefined;
+    readonly status?: number;
+    readonly job?: JsonOut;
+  } = {},
 ): Answer {
   const row = PROBLEMS[code];
   const status = options.status ?? row.status;
@@ -156,6 +161,7 @@ export function problem(
       title: row.title,
       status,
       code,
+      ...(options.reason === undefined ? {} : { reason: options.reason }),
       detail: shorten(detail, 1_000),
       ...(errors.length === 0 ? {} : { errors }),
       // The currently stored job.

@@ -29,6 +29,7 @@ async function putWish(context: ApiContext, call: Call, read: Wish): Promise<Ans
     Location: jobPath(job.job.name),
     // The status is 201 either way, as in Dkron.
     ...(isNew ? {} : { 'Carillon-Replaced': 'true' }),
+    ...(wish.unknownFieldCount === 0 ? {} : { 'Carillon-Unknown-Fields': String(wish.unknownFieldCount) }),
     ...warningHeader(warnings),
   };
   // Repeat the warnings in the body, for clients that do not show headers.

@@ -50,13 +50,13 @@ async function getRun(context: ApiContext, call: Call): Promise<Answer> {
   const executions = await writeExecutions(context, found.executions, null, ended && ARRIVAL_MS);
   const next_try_at = writeInstantOrNull(found.nextTryMs ?? null);
   const telling = tellingAttempt(found.executions, ({ state }) => state);
-  const why = await new RunWords(context).why({ run: found.run, telling });
+  const explanation = await new RunWords(context).fields({ run: found.run, telling });
   return {
     status: 200,
     headers: indexHeader(found.index),
     body: {
       ...writeRun(found.run),
-      ...(why === '' ? {} : { why }),
+      ...explanation,
       ...writeGiven(found.run),
       next_try_at,
       executions,
@@ -75,7 +75,7 @@ async function listAllRuns(context: ApiContext, call: Call): Promise<Answer> {
       : [];
   const headers = { ...indexHeader(page.index), ...warningHeader(warnings) };
   const words = new RunWords(context);
-  const items = await Promise.all(page.items.map(async (item) => writeListedRun(item, await words.why(item))));
+  const items = await Promise.all(page.items.map(async (item) => writeListedRun(item, await words.fields(item))));
   return { status: 200, headers, body: { items, next } };
 }
 

@@ -11,6 +11,7 @@ import { isOpen } from './views-json.ts';
 interface Step {
   readonly atMs: number;
   readonly text: string;
+  readonly isWait?: true;
 }
 
 const EXECUTIONS_MAX = 20;
@@ -32,12 +33,12 @@ export function stepsOf({ run, executions }: FinishedRun, lacking: Lacking): rea
   const readyMs = awaited.length > 0 && placedMs - arrivedMs < PLACING_MS ? placedMs : arrivedMs;
   if (awaited.length > 0) {
     const words = waitWords('', { ...lacking, parents: awaited.map(({ job }) => job) });
-    steps.push({ atMs: beginsMs, text: `waited ${formatDuration(readyMs - beginsMs)} ${words}` });
+    steps.push({ atMs: beginsMs, text: `waited ${formatDuration(readyMs - beginsMs)} ${words}`, isWait: true });
   }
   const waitedMs = placedMs - readyMs;
   if (waitedMs > 0 || (first === undefined && waitedMs === 0 && run.state !== 'delayed')) {
     const waited = run.state === 'pending' ? 'waits' : `waited ${formatDuration(waitedMs)}`;
-    steps.push({ atMs: readyMs, text: `${waited}${whatFor(run, lacking)}` });
+    steps.push({ atMs: readyMs, text: `${waited}${whatFor(run, lacking)}`, isWait: true });
   }
   for (const execution of shown) steps.push(...stepsOfExecution(execution));
   steps.sort((left, right) => left.atMs - right.atMs);

@@ -6,9 +6,9 @@ import type { Clock } from '../base/time.ts';
 import { writeInstant } from '../jobs/instant.ts';
 import type { Job } from '../jobs/job.ts';
 import type { LiveNode } from '../jobs/job-check.ts';
-import { type FullLimit, type Lacking, missWords, waitWords } from '../jobs/lack-words.ts';
+import { blockerOf, type FullLimit, type Lacking, missWords, waitWords } from '../jobs/lack-words.ts';
 import { hasExecutor } from '../jobs/node-executors.ts';
-import { endingWords, reasonWords } from '../jobs/outcome-words.ts';
+import { type Blocker, endingWords, reasonWords } from '../jobs/outcome-words.ts';
 import { isOver } from '../jobs/pause.ts';
 import { matchesTags, parseTags } from '../jobs/placement.ts';
 import { hasRoom, writeRate } from '../jobs/rate.ts';
@@ -50,6 +50,16 @@ export class RunWords {
     if (telling === undefined) return reasonWords(reason);
     const lost = telling.state === 'lost' ? await this.#job(run.job) : undefined;
     return `${endingOf(telling)}${lost === undefined ? '' : lostWords(lost.job, { ...telling, outcome: telling.state })}`;
+  }
+
+  /** The `why` and `blocked_by` fields of a run's response. */
+  async fields(
+    listed: Pick<ListedRun, 'run' | 'telling'>,
+  ): Promise<{ readonly why?: string; readonly blocked_by?: Blocker }> {
+    const { run } = listed;
+    const why = await this.why(listed);
+    if (run.state === 'pending') return { why, blocked_by: blockerOf(run.reason, await this.lacking(run)) };
+    return why === '' ? {} : { why };
   }
 
   async lacking(run: Waiting): Promise<Lacking> {

@@ -92,11 +92,14 @@ export function writeGiven({ change }: RunView): Readonly<Record<string, JsonOut
   };
 }
 
-export function writeListedRun({ run, nodes, startedMs, tookMs, nextTryMs, telling }: ListedRun, why: string): JsonOut {
+export function writeListedRun(
+  { run, nodes, startedMs, tookMs, nextTryMs, telling }: ListedRun,
+  explanation: Readonly<Record<string, JsonOut>>,
+): JsonOut {
   const line = isFinished(run.state) ? lastLine(telling?.outputTail ?? '') : '';
   return {
     ...writeRun(run),
-    ...(why === '' ? {} : { why }),
+    ...explanation,
     nodes,
     started_at: writeInstantOrNull(startedMs),
     took_ms: tookMs,

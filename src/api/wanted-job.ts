@@ -1,9 +1,11 @@
 /** Prepares a job for saving: parses and validates its document, and collects warnings. */
+
 import type { CodedError } from '../base/errors.ts';
 import { decodeText } from '../base/text.ts';
 import { CATCH_UP_WINDOW_MS } from '../jobs/catch-up.ts';
 import type { Field } from '../jobs/field.ts';
 import type { JsonMap } from '../jobs/field-kinds.ts';
+import { isJsonMap } from '../jobs/field-kinds.ts';
 import { neededInputs } from '../jobs/inputs.ts';
 import { fullJob, type Job, type Json, shortJob } from '../jobs/job.ts';
 import { JOB_FIELDS } from '../jobs/job-fields.ts';
@@ -22,12 +24,13 @@ import { receiverWarnings } from './message-operations.ts';
 import { invalid, RefusalError } from './problem.ts';
 
 import { secretWarnings } from './secret-operations.ts';
-import { withFieldNames } from './unknown-fields.ts';
+import { unknownFields, withFieldNames } from './unknown-fields.ts';
 import { withWrittenOptions } from './written-options.ts';
 
 export interface Wish extends WantedJob {
   readonly full: Job;
   readonly warnings: readonly string[];
+  readonly unknownFieldCount: number;
 }
 
 export async function readWish(context: ApiContext, call: Call): Promise<Wish> {
@@ -52,6 +55,7 @@ export async function wishOf(context: ApiContext, call: Call, document: Json): P
   return {
     job: shortJob(job),
     full: job,
+    unknownFieldCount: isJsonMap(document) ? unknownFields(withFieldNames(document)).length : 0,
     runOnCreate: isRunAsked && whyNot === undefined,
     warnings: [
       ...warnings,
@@ -114,7 +118,7 @@ const LATER_FIELDS = (Object.entries(JOB_FIELDS) as [keyof Job, Field<unknown>][
 /** The state machine does not say which parent is missing, so look it up. */
 export async function refusalOfPut({ backend }: ApiContext, wish: Wish, refusal: Omit<Refusal, 'type'>) {
   const missing: string[] = [];
-  if (refusal.message === 'there is no such job')
+  if (refusal.code === 'invalid' && refusal.field === undefined)
     for (const parent of startsBy(wish.full).parents)
       if ((await backend.job(parent)) === undefined) missing.push(parent);
   return refusalOf(wish, refusal, missing.length === 0 ? undefined : missing);

@@ -32,6 +32,16 @@ export type ErrorCode =
   | 'storage-failed'
   | 'internal';
 
+/** Narrows a code down, for clients that handle one of its causes differently. */
+export const ERROR_REASONS = [
+  'upgrade-pending',
+  'token-missing',
+  'token-wrong',
+  'token-unknown',
+  'token-expired',
+] as const;
+export type ErrorReason = (typeof ERROR_REASONS)[number];
+
 /** An invalid field: its name, its value, and what is allowed. */
 export interface Fault {
   readonly field: string;
@@ -45,16 +55,22 @@ export interface Fault {
 export class CodedError extends Error {
   readonly code: ErrorCode;
   readonly faults: readonly Fault[];
+  readonly reason: ErrorReason | undefined;
 
   constructor(
     code: ErrorCode,
     message: string,
-    options: { readonly cause?: unknown; readonly faults?: readonly Fault[] } = {},
+    options: {
+      readonly cause?: unknown;
+      readonly faults?: readonly Fault[];
+      readonly reason?: ErrorReason | undefined;
+    } = {},
   ) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = 'CodedError';
     this.code = code;
     this.faults = options.faults ?? [];
+    this.reason = options.reason;
   }
 }
 

@@ -1,6 +1,6 @@
 /** The client interface that both transports implement, and helpers that turn responses into values and errors. */
 import type { OperationName } from '../api/operation-table.ts';
-import { CodedError, type ErrorCode, type Fault, messageOf } from '../base/errors.ts';
+import { CodedError, type ErrorCode, type ErrorReason, type Fault, messageOf } from '../base/errors.ts';
 import { readStaleness, type Staleness, stalenessWarning } from '../jobs/staleness.ts';
 import { withoutSecrets, withWhere } from './shown-address.ts';
 
@@ -94,6 +94,7 @@ export interface ClientFile extends Pick<ClientReply, 'header'> {
 
 export interface Problem {
   readonly code?: ErrorCode | undefined;
+  readonly reason?: ErrorReason | undefined;
   readonly detail?: string;
   readonly errors?: readonly Fault[] | undefined;
 }
@@ -101,8 +102,11 @@ export interface Problem {
 /** Throws for an error response. `where` holds connection flags to append to the commands that it suggests. */
 export function accepted(reply: ClientReply, target: Target, where = ''): ClientReply {
   if (reply.status < 300) return reply;
-  const { code = CODES.get(reply.status), detail = foreign(reply, target), errors } = readProblem(reply.text);
-  throw failureOf({ code, detail: reply.status === 401 ? `${detail}\n${target.names.token}` : detail, errors }, where);
+  const { code = CODES.get(reply.status), detail = foreign(reply, target), errors, reason } = readProblem(reply.text);
+  throw failureOf(
+    { code, detail: reply.status === 401 ? `${detail}\n${target.names.token}` : detail, errors, reason },
+    where,
+  );
 }
 
 /** Returns a response's percent-decoded warnings, except for the stale-read warning, which goes to `onStale`. */
@@ -127,10 +131,10 @@ export function reportStaleness({ onStale }: ClientOptions, header: ClientReply[
 }
 
 /** Converts a problem response into an error that lists all its validation errors. */
-export function failureOf({ code = 'invalid', detail = '', errors = [] }: Problem, where: string): CodedError {
+export function failureOf({ code = 'invalid', detail = '', errors = [], reason }: Problem, where: string): CodedError {
   // `detail` already contains the first one.
   const others = errors.slice(1).map((fault) => `  ${faultText(fault)}`);
-  return new CodedError(code, [withWhere(detail, where), ...others].join('\n'));
+  return new CodedError(code, [withWhere(detail, where), ...others].join('\n'), { reason });
 }
 
 export function faultText({ field, value, message, allowed }: Fault): string {

@@ -142,7 +142,7 @@ export class Connection {
       const warning = warningOf(reply);
       // A `put` response carries its warnings in the body. Warn of unknown fields anyway, since a dropped field may
       // matter.
-      const isTold = asked.operation !== 'put' || warning?.includes('unknown fields') === true;
+      const isTold = asked.operation !== 'put' || reply.header('Carillon-Unknown-Fields') !== undefined;
       if (warning !== undefined && isTold) this.#warn(`${asked.operation}: ${warning}`);
       return reply;
     };

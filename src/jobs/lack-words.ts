@@ -1,6 +1,6 @@
 /** Explains why a run is waiting or was missed: which nodes were unavailable, or which limits were exhausted. */
 import type { LiveNode } from './job-check.ts';
-import { reasonWords, WAIT_WORDS } from './outcome-words.ts';
+import { type Blocker, reasonWords, WAIT_WORDS } from './outcome-words.ts';
 import { matchesTags, parseTags, type Tags } from './placement.ts';
 import type { Lack } from './run.ts';
 
@@ -41,6 +41,16 @@ export function waitWords(reason: string, lacking: Lacking): string {
   const isNoneAble = lack !== undefined && lack.matching === (lack.incapable ?? 0);
   const place = isNoneAble ? 'for a node' : 'for a node with a free slot';
   return `${(WAIT_WORDS as Readonly<Record<string, string>>)[reason] ?? place}${lackWords(lacking)}`;
+}
+
+/** What a pending run waits for, as a code. */
+export function blockerOf(reason: string, { limits = [], heldBy, parents = [], lack }: Lacking): Blocker {
+  if (heldBy !== undefined) return heldBy;
+  if (parents.length > 0) return 'parents';
+  if (limits.length > 0) return limits.every(({ rate }) => rate !== undefined) ? 'rate' : 'limit';
+  if (reason === 'overlap' || reason === 'limit') return reason;
+  if (lack?.matching === 0) return 'node';
+  return lack !== undefined && lack.matching === lack.incapable ? 'executor' : 'slot';
 }
 
 const HOLDERS_MAX = 3;

@@ -21,6 +21,13 @@ export const FIRE_WORDS: Readonly<Record<FireReason, string>> = {
   shed: 'too many runs were waiting already, or the disks were nearly full',
 };
 
+/** What a pending run can be waiting for. */
+export const BLOCKERS = [
+  ...(['paused', 'disabled', 'blackout', 'quarantined', 'parents', 'overlap'] as const),
+  ...(['limit', 'rate', 'executor', 'node', 'slot'] as const),
+] as const;
+export type Blocker = (typeof BLOCKERS)[number];
+
 /** What a pending run is waiting for, by reason. A run without a reason is waiting for a free slot. */
 export const WAIT_WORDS = {
   overlap: 'for the other runs of the job to end',

@@ -45,21 +45,24 @@ test('who waits for a run whose shared limit is used up is told so, with the rea
     /^run r2 waits for a limit that it shares with other runs; see: carillon limit list --url nats:\/\/host$/,
   );
   assert.match(
-    await said([{ ...pending, why }]),
+    await said([{ ...pending, why, blocked_by: 'limit' }]),
     /^run r2 waits for units of the limit db, held by run r1 of job load; see: carillon limit/,
   );
 });
 
 test('who waits for a run is sent to the command that shows more of the reason, if there is one', async () => {
   const pending = { id: 'r2', cause: 'hand', state: 'pending' };
-  const noted = (words: string) => said([{ ...pending, why: `waits ${words}` }]);
+  const noted = (blocker: string, words: string) => said([{ ...pending, why: `waits ${words}`, blocked_by: blocker }]);
 
   assert.match(
-    await noted('for the end of a blackout, in which its job must not run'),
+    await noted('blackout', 'for the end of a blackout, in which its job must not run'),
     /; see: carillon calendar list /,
   );
-  assert.match(await noted('for a node: no program works for this job'), /; see: carillon node list /);
-  assert.equal(await noted('until the pause of its job is over'), 'run r2 waits until the pause of its job is over');
+  assert.match(await noted('executor', 'for a node: no program works for this job'), /; see: carillon node list /);
+  assert.equal(
+    await noted('paused', 'until the pause of its job is over'),
+    'run r2 waits until the pause of its job is over',
+  );
 });
 
 test('who waits for a run is told which process holds its output open', async () => {

@@ -226,7 +226,7 @@ function Late({ line: { job, past } }: { readonly line: ScoreLine }) {
   const why = useApi<Why>(at === '' ? null : `/v1/jobs/${part(job)}/why${query({ time: at })}`, false).data?.body;
   const zone = useZone(why?.zone);
   if (last === undefined) return null;
-  const waited = why?.steps.find(({ text }) => text.startsWith('waited'))?.text ?? reasonOf(last);
+  const waited = why?.steps.find((step) => step.is_wait)?.text ?? reasonOf(last);
   return (
     <Need
       kind="late"

@@ -38,9 +38,11 @@ export function TokenForm({ refusal }: { readonly refusal: Refusal }) {
   );
 }
 
-/** Strips the advice that the server adds for API clients. */
-function whyRefused({ message }: Refusal): string {
-  return message.includes('got another one') ? 'invalid token' : message.replace(/: an admin .*$/s, '');
+/** The server's own messages add advice for API clients. */
+function whyRefused({ reason, message }: Refusal): string {
+  if (reason === 'token-wrong') return 'invalid token';
+  if (reason === 'token-expired') return 'the token has expired';
+  return reason === 'token-unknown' ? 'this cluster does not know the token, which may have been revoked' : message;
 }
 
 /** Also accepts a pasted `Authorization` header or a quoted token. */

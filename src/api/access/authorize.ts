@@ -3,6 +3,7 @@
  *
  *   token ─► operation's role ─► roles of its fields ─► context restricted to the token's scope ─► handler
  */
+
 import { CodedError } from '../../base/errors.ts';
 import { isAtLeast, type Role } from '../../jobs/role.ts';
 import {
@@ -18,7 +19,7 @@ import { isJsonObject, parseJson } from '../json-text.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { readFields } from '../query.ts';
 import { plain } from '../query-kinds.ts';
-import { identify, type Rights, withToken } from './identify.ts';
+import { identify, type Rights, unauthorizedError, withToken } from './identify.ts';
 import { limitedBackend } from './limited-backend.ts';
 import { judged } from './limited-writes.ts';
 import { limitWords } from './limits.ts';
@@ -74,7 +75,7 @@ export async function admit(context: ApiContext, door: Door, operation: Operatio
 async function rightsOf({ access, clock }: ApiContext, door: Door, { authorization }: Call): Promise<Rights> {
   const found = await identify(lockOf(access, door), authorization, clock.now());
   if ('role' in found) return found;
-  throw new CodedError('unauthorized', found.advice);
+  throw unauthorizedError(found);
 }
 
 /** Reports the highest role that any part of the request needs, so that a retry with that role succeeds. */

@@ -1,4 +1,5 @@
 /** Authentication for both transports: maps a request's token to the caller's permissions. */
+import { CodedError, type ErrorReason } from '../../base/errors.ts';
 import type { Caller } from '../../jobs/caller.ts';
 import { writeInstant } from '../../jobs/instant.ts';
 import type { Role } from '../../jobs/role.ts';
@@ -22,8 +23,9 @@ export interface Lock {
   readonly openTo: Role | null;
 }
 
-/** `reason` is for the log, `advice` for the client. */
+/** `reason` is for the log; `code` and `advice` are for the client. */
 export interface Stranger {
+  readonly code: ErrorReason;
   readonly reason: string;
   readonly advice: string;
 }
@@ -61,25 +63,36 @@ const ADMIN: Rights = { role: 'admin', hasToken: true };
 
 const HOW = 'send it as "Authorization: Bearer <token>"';
 const NONE: Stranger = {
+  code: 'token-missing',
   reason: 'it has no token',
   advice: `this node asks for its API token, and got none: ${HOW}`,
 };
 const OTHER: Stranger = {
+  code: 'token-wrong',
   reason: 'its token is invalid',
   advice: `this node asks for its API token, and got another one: ${HOW}`,
 };
 const ANOTHER = 'an admin can create a new one with: carillon token create';
 const UNKNOWN: Stranger = {
+  code: 'token-unknown',
   reason: 'its token is not known',
   advice: `this cluster does not know the token, which may have been revoked: ${ANOTHER}`,
 };
 
 /** For a request whose token was valid when it arrived. */
-export function invalidAdvice(token: Token, nowMs: number): string {
-  return (hasExpired(token, nowMs) ? expired(token) : UNKNOWN).advice;
+export function invalidatedTokenError(token: Token, nowMs: number): CodedError {
+  return unauthorizedError(hasExpired(token, nowMs) ? expired(token) : UNKNOWN);
+}
+
+export function unauthorizedError({ code, advice }: Stranger): CodedError {
+  return new CodedError('unauthorized', advice, { reason: code });
 }
 
 function expired({ name, value: { expiresMs = 0 } }: Token): Stranger {
   const at = writeInstant(expiresMs);
-  return { reason: `its token ${name} has expired`, advice: `token ${name} expired at ${at}: ${ANOTHER}` };
+  return {
+    code: 'token-expired',
+    reason: `its token ${name} has expired`,
+    advice: `token ${name} expired at ${at}: ${ANOTHER}`,
+  };
 }

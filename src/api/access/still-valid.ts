@@ -2,7 +2,7 @@
 import { CodedError } from '../../base/errors.ts';
 import type { Timer } from '../../base/time.ts';
 import type { ApiContext } from '../call.ts';
-import { hasExpired, invalidAdvice } from './identify.ts';
+import { hasExpired, invalidatedTokenError } from './identify.ts';
 import type { Token } from './tokens.ts';
 
 type Checking = Pick<ApiContext, 'access' | 'clock'>;
@@ -49,5 +49,5 @@ export async function isValid({ access, clock }: Checking, token: Token): Promis
 }
 
 function unauthorized({ clock }: Checking, token: Token): CodedError {
-  return new CodedError('unauthorized', invalidAdvice(token, clock.now()));
+  return invalidatedTokenError(token, clock.now());
 }

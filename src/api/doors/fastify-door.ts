@@ -188,8 +188,8 @@ async function refusalOf(
   if (!hasTokens && hashOfToken(bearerToken(authorization)) !== null && request.routeOptions.url !== '/metrics')
     return undefined;
   const found = await guard({ authorization, peer: request.socket.remoteAddress });
-  if (typeof found === 'string') {
-    const answer = problem('unauthorized', found);
+  if ('advice' in found) {
+    const answer = problem('unauthorized', found.advice, { reason: found.code });
     return { ...answer, headers: { ...answer.headers, 'WWW-Authenticate': 'Bearer' } };
   }
   request.rights = found;

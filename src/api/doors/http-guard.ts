@@ -2,9 +2,11 @@
  * HTTP access control: token authentication if configured, and otherwise protection against cross-origin requests.
  * Tokens are never echoed or logged.
  */
+
 import { rateLimited } from '../../base/rate-limited.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
 import type { Clock } from '../../base/time.ts';
+import type { Stranger } from '../access/identify.ts';
 import { identify, type Lock, type Rights } from '../access/identify.ts';
 import { shorten } from '../json-text.ts';
 
@@ -18,17 +20,17 @@ interface GuardOptions {
 /** The raw `Authorization` header and the peer's address. */
 type Bearer = Readonly<Record<'authorization' | 'peer', string | undefined>>;
 
-/** The guard returns the caller's permissions or an error message. Denials are counted and logged with the peer. */
+/** The guard returns the caller's permissions or why it is refused. Denials are counted and logged with the peer. */
 export function createGuard({ lock, clock, metrics, ...options }: GuardOptions) {
   const log = rateLimited(options.log, clock, LINES_PER_MINUTE);
   // Initialise to 0 so that `increase()` sees the first denial.
   if (lock.openTo === null) metrics.count('carillon_http_unauthorized_total', {}, 0);
-  return async ({ authorization, peer }: Bearer): Promise<Rights | string> => {
+  return async ({ authorization, peer }: Bearer): Promise<Rights | Stranger> => {
     const found = await identify(lock, authorization, clock.now());
     if ('role' in found) return found;
     metrics.count('carillon_http_unauthorized_total');
     log.warn('a request was refused', { peer: peer ?? 'unknown', reason: found.reason });
-    return found.advice;
+    return found;
   };
 }
 

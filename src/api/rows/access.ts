@@ -1,10 +1,10 @@
-/** Operation definitions and response schemas for tokens and `whoami`. */
+/** Operation definitions for tokens and `whoami`. */
 
 import { listOf } from '../../base/shape.ts';
 import { ROLES, type Role } from '../../jobs/role.ts';
 import { oneOf, plain } from '../query-kinds.ts';
-import { type MapParam, type OperationRow, param } from './row.ts';
 import { NEW_TOKEN, TOKEN, WHOAMI } from './access-answers.ts';
+import { type MapParam, type OperationRow, param } from './row.ts';
 
 const TAGS: MapParam = { isMap: true, meaning: 'node tags that jobs and nodes in scope must have' };
 

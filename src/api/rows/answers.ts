@@ -2,6 +2,7 @@
  * Response schemas shared by several resources. The web UI's and the client's types, the OpenAPI document and the
  * reference are derived from the schemas, and tests validate real responses against them.
  */
+import { ERROR_REASONS } from '../../base/errors.ts';
 import {
   anything,
   listOf,
@@ -13,6 +14,7 @@ import {
   time,
   type ValueOf,
   whole,
+  word,
   yesNo,
 } from '../../base/shape.ts';
 
@@ -30,6 +32,7 @@ export const PROBLEM = object(
     title: text('a short summary of the code'),
     status: whole('the HTTP status'),
     code: text('the machine-readable error code'),
+    reason: optional(word(ERROR_REASONS, 'a more specific cause, for some `conflict` and `unauthorized` errors')),
     detail: text('a human-readable explanation'),
     errors: optional(
       listOf(

@@ -1,9 +1,9 @@
-/** Operation definitions and the response schema for calendars. */
+/** Operation definitions for calendars. */
 
 import { listOf } from '../../base/shape.ts';
 import { plain } from '../query-kinds.ts';
-import { type OperationRow, param } from './row.ts';
 import { CALENDAR } from './calendar-answers.ts';
+import { type OperationRow, param } from './row.ts';
 
 export const CALENDAR_OPERATIONS = {
   calendars: {

@@ -228,7 +228,11 @@ export const WHY = object(
     made_up: optional(yesNo('the time has been backfilled')),
     answer: text('a human-readable explanation'),
     steps: listOf(
-      object({ at: time('when'), text: text('what happened') }),
+      object({
+        at: time('when'),
+        text: text('what happened'),
+        is_wait: optional(yesNo('whether the step is a wait before the start')),
+      }),
       'the steps of the run, in chronological order',
     ),
     run: orNull(text('its run')),

@@ -1,9 +1,9 @@
-/** Operation definitions and response schemas for notifications. */
+/** Operation definitions for notifications. */
 
 import { listOf } from '../../base/shape.ts';
 import { numberUpTo, plain } from '../query-kinds.ts';
-import { type OperationRow, param } from './row.ts';
 import { MESSAGES, TESTED } from './message-answers.ts';
+import { type OperationRow, param } from './row.ts';
 
 export const MESSAGE_OPERATIONS = {
   'message-list': {

@@ -1,4 +1,5 @@
 /** Response schemas for runs and executions. */
+
 import {
   anything,
   as,
@@ -16,6 +17,7 @@ import {
   yesNo,
 } from '../../base/shape.ts';
 import { EXECUTION_OUTCOMES } from '../../jobs/execution.ts';
+import { BLOCKERS } from '../../jobs/outcome-words.ts';
 import { CAUSE_NAMES, type RunState } from '../../jobs/run.ts';
 import { PAUSE, QUARANTINE, TAKEN } from './answers.ts';
 
@@ -67,6 +69,7 @@ const RUN_FIELDS = {
   stopped_by: optional(text('who cancelled it')),
   updated_by: optional(text('who last updated or postponed it by its key')),
 };
+const BLOCKED_BY = optional(word(BLOCKERS, 'what a pending run is waiting for'));
 const WHY = optional(text('a human-readable reason why the run is waiting, failed or never started'));
 export const RUN = object(RUN_FIELDS, 'Run');
 export type Run = ValueOf<typeof RUN>;
@@ -113,6 +116,7 @@ export const WHOLE_RUN = object(
   {
     ...RUN_FIELDS,
     why: WHY,
+    blocked_by: BLOCKED_BY,
     given: optional(mapOf(anything(), 'the per-run overrides')),
     next_try_at: orNull(time('when the next attempt starts, if the run is waiting to retry')),
     executions: listOf(EXECUTION, 'its attempts'),
@@ -125,6 +129,7 @@ export const LISTED_RUN = object(
   {
     ...RUN_FIELDS,
     why: WHY,
+    blocked_by: BLOCKED_BY,
     nodes: listOf(text(), 'the names of the nodes that it was assigned to'),
     started_at: orNull(time('when its first attempt started')),
     took_ms: orNull(whole('milliseconds from then to the end of its last attempt')),

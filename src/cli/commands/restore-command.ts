@@ -105,7 +105,7 @@ async function whenFormed<Value>(ask: () => Promise<Value>): Promise<Value> {
     try {
       return await ask();
     } catch (error) {
-      const isForming = error instanceof CodedError && error.message.includes('not every server knows');
+      const isForming = error instanceof CodedError && error.reason === 'upgrade-pending';
       if (!isForming || performance.now() > untilMs) throw error;
       await new Promise((resolve) => setTimeout(resolve, 500));
     }

@@ -32,7 +32,8 @@ export function runText(run: WholeRun, nowMs: number): string {
   ]);
   const results = executions.flatMap(({ result }) => (result === null ? [] : [resultLine(result)]));
   const attempts = rows.length === 0 ? '' : `\n${table(['NODE', 'ATTEMPT', 'BEGAN', 'STATE'], rows, '')}`;
-  return `run ${id} of ${job}: ${state}${why === '' ? '' : `: ${why}`}\n${attempts}${results.join('')}`;
+  const updated = run.updated_by === undefined ? '' : `updated by ${run.updated_by}\n`;
+  return `run ${id} of ${job}: ${state}${why === '' ? '' : `: ${why}`}\n${updated}${attempts}${results.join('')}`;
 }
 
 function stateOf({ outcome, reason, progress }: Execution): string {

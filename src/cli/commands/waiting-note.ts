@@ -1,29 +1,35 @@
 /** Notes that explain to a waiting user why a run is not making progress. */
 import { parseItems, parseReply } from '../../client/client.ts';
 import type { Holder } from '../../executors/executor.ts';
-import { type Lacking, waitWords } from '../../jobs/lack-words.ts';
-import { holderWords } from '../../jobs/outcome-words.ts';
+import { blockerOf, type Lacking, waitWords } from '../../jobs/lack-words.ts';
+import { type Blocker, holderWords } from '../../jobs/outcome-words.ts';
 import { type Document, type Session, textOf } from './client-command.ts';
 import { duration } from './output.ts';
 
 /** Explains why a run is pending, and suggests a command that shows more. */
 export function waitText(
-  { reason, why }: { readonly reason?: unknown; readonly why?: unknown },
+  {
+    reason,
+    why,
+    blocked_by: blocker,
+  }: { readonly reason?: unknown; readonly why?: unknown; readonly blocked_by?: unknown },
   where: string,
 ): string {
   // Older servers send only the reason code.
   const words = typeof why === 'string' ? why : `waits ${waitWords(String(reason), UNKNOWN)}`;
-  const command = COMMANDS.find(([about]) => about.test(words))?.[1];
+  const command = COMMANDS[(blocker as Blocker | undefined) ?? blockerOf(String(reason), UNKNOWN)];
   return command === undefined ? words : `${words}; see: ${command}${where}`;
 }
 
 /** The command to suggest for each kind of wait. Others, such as a pause, have no further details. */
-const COMMANDS: readonly (readonly [about: RegExp, command: string])[] = [
-  [/\blimit\b/, 'carillon limit list'],
-  [/\bblackout\b/, 'carillon calendar list'],
-  [/\bexecutor\b|\bprogram\b/, 'carillon node list'],
-  [/\bnodes?\b/, 'carillon cluster members'],
-];
+const COMMANDS: Readonly<Partial<Record<Blocker, string>>> = {
+  limit: 'carillon limit list',
+  rate: 'carillon limit list',
+  blackout: 'carillon calendar list',
+  executor: 'carillon node list',
+  node: 'carillon cluster members',
+  slot: 'carillon cluster members',
+};
 
 const UNKNOWN: Lacking = { lack: undefined, tags: null, nodes: null };
 

@@ -1,0 +1,57 @@
+/** Codes that clients act on, so that none has to parse a sentence. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { blockerOf, type Lacking } from '../../src/jobs/lack-words.ts';
+import { jobView, runView } from './fake-backend.ts';
+import { at, setup } from './http-door.ts';
+
+test('each cause of a wait has its code', () => {
+  const none: Lacking = { lack: undefined, tags: null, nodes: null };
+  const lack = { matching: 2, full: 0, drained: 0 };
+  const cases: readonly [string, Partial<Lacking>, string][] = [
+    ['limit', { heldBy: 'paused' }, 'paused'],
+    ['', { parents: ['load'] }, 'parents'],
+    ['', { limits: [{ name: 'db', holders: [] }] }, 'limit'],
+    ['', { limits: [{ name: 'db', rate: '1/minute', holders: [] }] }, 'rate'],
+    ['overlap', {}, 'overlap'],
+    ['', { lack: { ...lack, matching: 0 } }, 'node'],
+    ['', { lack: { ...lack, incapable: 2 } }, 'executor'],
+    ['', { lack: { ...lack, full: 2 } }, 'slot'],
+  ];
+
+  for (const [reason, known, code] of cases) assert.equal(blockerOf(reason, { ...none, ...known }), code);
+});
+
+test('only pending runs have blocked_by', async () => {
+  const { call, backend } = setup();
+  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
+  backend.stored.set('a', jobView('a'));
+  const runs = [runView('0-2a-s1', { state: 'pending', reason: 'overlap' }), runView('0-2a-s2', { state: 'running' })];
+  backend.listed = { items: runs.map((run) => ({ run, nodes: [], startedMs: null, tookMs: null })), next: null };
+
+  const { json } = await call('GET', '/v1/runs');
+
+  const items = at(json, 'items') as readonly { blocked_by?: string }[];
+  assert.deepEqual(
+    items.map((item) => item.blocked_by),
+    ['overlap', undefined],
+  );
+});
+
+test('an operation that needs a higher feature level is refused with the reason upgrade-pending', async () => {
+  const { status, json } = await setup().call('POST', '/v1/jobs/a/unquarantine');
+
+  assert.deepEqual([status, at(json, 'reason')], [409, 'upgrade-pending']);
+});
+
+test('a header counts the ignored fields of a job', async () => {
+  const { call } = setup();
+  const job = { name: 'a', schedule: '@daily', command: 'true' };
+
+  const replies = [await call('POST', '/v1/jobs', job), await call('POST', '/v1/jobs', { ...job, colour: 'red' })];
+
+  assert.deepEqual(
+    replies.map(({ headers }) => headers['carillon-unknown-fields']),
+    [undefined, '1'],
+  );
+});
