@@ -8,7 +8,7 @@ import { keys } from '../src/scheduler/state/row-keys.ts';
 import type { JobRow, NameRow } from '../src/scheduler/state/rows.ts';
 import type { StatusRow } from '../src/scheduler/state/status-row.ts';
 import { openStateStorage } from '../src/scheduler/storage/state-names.ts';
-import { noteCleanStop } from '../src/scheduler/storage/verify.ts';
+import { recordCleanStop } from '../src/scheduler/storage/verify.ts';
 import type { Row, Storage } from '../src/store/storage.ts';
 import { openSystemDisk } from '../src/store/system-disk.ts';
 import { RowWriter } from './row-writer.ts';
@@ -32,7 +32,7 @@ export async function writeManyJobs(directories: readonly string[], original: st
   for (const row of rowsOf(opened[0]?.storage as Storage, original, count)) await writer.put(row);
   await writer.end(count);
   for (const { disk, name, storage } of opened) {
-    await noteCleanStop(disk, name, storage);
+    await recordCleanStop(disk, name, storage);
     await storage.close();
     await disk.close();
   }

@@ -12,7 +12,7 @@ import { keys } from '../src/scheduler/state/row-keys.ts';
 import type { JobRow, NameRow } from '../src/scheduler/state/rows.ts';
 import type { StatusRow } from '../src/scheduler/state/status-row.ts';
 import { openStateStorage } from '../src/scheduler/storage/state-names.ts';
-import { noteCleanStop } from '../src/scheduler/storage/verify.ts';
+import { recordCleanStop } from '../src/scheduler/storage/verify.ts';
 import type { Row, Storage } from '../src/store/storage.ts';
 import { openSystemDisk } from '../src/store/system-disk.ts';
 import type { PageJobs } from './page-jobs.ts';
@@ -45,7 +45,7 @@ export async function writeHistory(directory: string, originals: readonly string
     heads.sort((left, right) => (left.key < right.key ? -1 : 1));
     for (const row of heads) await writer.put(row);
     await writer.end(copies.length);
-    await noteCleanStop(disk, name, storage);
+    await recordCleanStop(disk, name, storage);
   } finally {
     await storage.close();
     await disk.close();

@@ -4,7 +4,7 @@
  * uses here.
  */
 import { connect } from 'nats';
-import { UNREFUSED } from '../src/actors/actor.ts';
+import { LARGE_MAILBOX } from '../src/actors/actor.ts';
 import { serveThread } from '../src/actors/thread-entry.ts';
 import { createPinoLog } from '../src/base/pino-log.ts';
 import { createPromMetrics } from '../src/base/prom-metrics.ts';
@@ -64,13 +64,13 @@ serveThread<RaftHostConfig>({
     });
     const counter = system.spawn<CounterMessage, LookAnswer>({
       name: 'counter',
-      ...UNREFUSED,
+      ...LARGE_MAILBOX,
       create: createCounter({ storage: counterStorage, counted, writes, raft: raftRef }),
     });
     const spawnRaft = () =>
       system.spawn<RaftMessage, RaftAnswer>({
         name: 'raft',
-        ...UNREFUSED,
+        ...LARGE_MAILBOX,
         create: createRaftActor({
           nodeId: node,
           logStore,

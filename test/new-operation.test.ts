@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { connect } from 'carillon';
-import type { Answer, ApiContext, Call, Operation } from '../src/api/call.ts';
-import { createHttpDoor } from '../src/api/doors/fastify-http.ts';
+import type { ApiContext, ApiRequest, ApiResponse, Operation } from '../src/api/call.ts';
+import { createHttpTransport } from '../src/api/doors/fastify-http.ts';
 import { parseNatsAddress } from '../src/api/doors/nats-address.ts';
 import { startNatsService } from '../src/api/doors/nats-service.ts';
 import { OPERATIONS } from '../src/api/operation-table.ts';
 import { API } from '../src/api/operations.ts';
 import { plain } from '../src/api/query-kinds.ts';
-import { type OperationRow, param } from '../src/api/rows/row.ts';
+import { type OperationDefinition, param } from '../src/api/rows/row.ts';
 import { object, text } from '../src/base/shape.ts';
 import { SystemClock } from '../src/base/system-clock.ts';
 import { FakeBackend, fakeContext } from './api/fake-backend.ts';
@@ -25,9 +25,9 @@ const GREET = {
   nats: 'job.greet',
   query: { language: param(plain, 'the language of the greeting') },
   answer: object({ text: text('the greeting') }),
-} as const satisfies OperationRow;
+} as const satisfies OperationDefinition;
 
-async function greet(_context: ApiContext, { name, query }: Call): Promise<Answer> {
+async function greet(_context: ApiContext, { name, query }: ApiRequest): Promise<ApiResponse> {
   const word = query['language'] === 'de' ? 'Hallo' : 'Hello';
   return { status: 200, headers: {}, body: { text: `${word}, ${name}` } };
 }
@@ -36,7 +36,7 @@ test('an operation that is one row and its code is at both doors, in the client,
   Object.assign(OPERATIONS, { greet: GREET });
   const operations: readonly Operation[] = [...API, { ...GREET, name: 'greet', run: greet }];
   const context = fakeContext(new FakeBackend(), { operations, clock: new SystemClock({ unref: true }) });
-  const http = createHttpDoor({ context, nodeName: 'alpha', version: '0.9.0' });
+  const http = createHttpTransport({ context, nodeName: 'alpha', version: '0.9.0' });
   after(() => http.close(0));
   const nats = await startNatsServer();
   after(() => nats.stop());

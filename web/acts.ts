@@ -1,7 +1,7 @@
 /** The API operations that the UI offers, with the minimum role for each. Must match the API's operation table. */
 import type { Role } from '../src/jobs/role.ts';
 
-export const ACTS = {
+export const REQUIRED_ROLES = {
   put: 'operator',
   delete: 'operator',
   'version-restore': 'operator',
@@ -21,4 +21,4 @@ export const ACTS = {
   transfer: 'admin',
 } as const satisfies Readonly<Record<string, Role>>;
 
-export type Act = keyof typeof ACTS;
+export type UiOperation = keyof typeof REQUIRED_ROLES;

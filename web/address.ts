@@ -2,7 +2,7 @@
 import { useSearchParams } from 'wouter';
 
 /** Returns a getter and a setter for query parameters. The empty string stands for an absent parameter. */
-export function useAddress(): readonly [(field: string) => string, (field: string, value: string) => void] {
+export function useUrlState(): readonly [(field: string) => string, (field: string, value: string) => void] {
   const [params, setParams] = useSearchParams();
   const write = (field: string, value: string) => {
     setParams(

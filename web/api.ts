@@ -1,14 +1,14 @@
 /** HTTP client for the public API of the server that served the UI. Sends the signed-in user's token. */
 import type { Problem } from '../src/api/rows/answers.ts';
 import { readStaleness, type Staleness } from '../src/jobs/staleness.ts';
-import { isKnown, keyOf, noteAnswer } from './order-keys.ts';
+import { isUnexpired, keyOf, markAnswered } from './order-keys.ts';
 import { ROOT } from './root.ts';
-import { tokenHere } from './sign-in.ts';
+import { storedToken } from './sign-in.ts';
 
 /** An error response from the server. */
-export class Refusal extends Error {
+export class ApiError extends Error {
   readonly status: number;
-  readonly faults: readonly Fault[];
+  readonly faults: readonly FieldError[];
   readonly code: string | undefined;
   readonly reason: Problem['reason'];
 
@@ -21,7 +21,7 @@ export class Refusal extends Error {
   }
 }
 
-export type Fault = NonNullable<Problem['errors']>[number];
+export type FieldError = NonNullable<Problem['errors']>[number];
 
 export interface Reply<Body> {
   readonly body: Body;
@@ -42,8 +42,8 @@ export interface Request {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-export async function ask<Body>(path: string, request: Request = {}): Promise<Reply<Body>> {
-  const response = await open(path, request);
+export async function fetchJson<Body>(path: string, request: Request = {}): Promise<Reply<Body>> {
+  const response = await fetchResponse(path, request);
   const text = await response.text();
   const { headers } = response;
   const warning = headers.get('Carillon-Warning');
@@ -58,36 +58,36 @@ export async function ask<Body>(path: string, request: Request = {}): Promise<Re
 }
 
 /** Returns the raw response, for streaming. Throws on an error status. Retries writes with an idempotency key. */
-export async function open(path: string, request: Request): Promise<Response> {
+export async function fetchResponse(path: string, request: Request): Promise<Response> {
   const { method = 'GET', body, headers, signal } = request;
   // A check is a POST but writes nothing.
   if (method === 'GET' || path === '/v1/check') return send(path, request);
-  const order = JSON.stringify([method, path, body, headers]);
-  const key = keyOf(path, order);
+  const fingerprint = JSON.stringify([method, path, body, headers]);
+  const key = keyOf(path, fingerprint);
   for (let tries = 1; ; tries += 1) {
     try {
       const response = await send(path, { ...request, headers: { ...headers, 'Idempotency-Key': key.key } });
-      noteAnswer(key);
+      markAnswered(key);
       return response;
     } catch (error) {
-      const isAnswer = !isUnsure(error);
-      if (isAnswer) noteAnswer(key);
-      if (isAnswer || tries === TRIES_MAX || !isKnown(key) || signal?.aborted) throw error;
+      const isDefinitive = !isOutcomeUnknown(error);
+      if (isDefinitive) markAnswered(key);
+      if (isDefinitive || tries === ATTEMPTS_MAX || !isUnexpired(key) || signal?.aborted) throw error;
       await new Promise((resolve) => setTimeout(resolve, RETRY_MS * tries));
     }
   }
 }
 
 /** Whether a failed request may still have taken effect: there was no response, or a 502, 503 or 504. */
-export function isUnsure(error: unknown): boolean {
-  return !(error instanceof Refusal) || [502, 503, 504].includes(error.status);
+export function isOutcomeUnknown(error: unknown): boolean {
+  return !(error instanceof ApiError) || [502, 503, 504].includes(error.status);
 }
 
-const TRIES_MAX = 3;
+const ATTEMPTS_MAX = 3;
 const RETRY_MS = 500;
 
 async function send(path: string, { method = 'GET', body, signal, headers }: Request): Promise<Response> {
-  const token = tokenHere();
+  const token = storedToken();
   const response = await fetch(new URL(path.replace(/^\//, ''), ROOT), {
     method,
     headers: { ...headers, ...(token === null ? {} : { Authorization: `Bearer ${token}` }) },
@@ -96,10 +96,10 @@ async function send(path: string, { method = 'GET', body, signal, headers }: Req
   });
   if (response.ok) return response;
   const problem = (await response.json().catch(() => ({}))) as Partial<Problem>;
-  throw new Refusal(response.status, problem.detail ?? `the server returned status ${response.status}`, problem);
+  throw new ApiError(response.status, problem.detail ?? `the server returned status ${response.status}`, problem);
 }
 
-export const part = encodeURIComponent;
+export const encodeSegment = encodeURIComponent;
 
 /** Builds a query string, omitting empty values. */
 export function query(fields: Readonly<Record<string, string | number | null | undefined>>): string {

@@ -2,54 +2,54 @@
  * Layered layout of a dependency graph: each job is to the right of its parents, and rows are ordered to reduce
  * crossings.
  */
-import type { Arrow } from './chain.ts';
+import type { Edge } from './chain.ts';
 
-export interface Place {
+export interface Position {
   readonly column: number;
   /** May be fractional, so that short columns are centred. */
   readonly row: number;
 }
 
-export interface Picture {
+export interface GraphLayout {
   readonly columns: number;
   readonly rows: number;
   /** In reading order, column by column. */
-  readonly jobs: readonly (readonly [name: string, place: Place])[];
+  readonly jobs: readonly (readonly [name: string, place: Position])[];
   /** Each edge with its path: both endpoints and a waypoint in every column that it crosses. */
-  readonly arrows: readonly (readonly [arrow: Arrow, way: readonly Place[]])[];
+  readonly arrows: readonly (readonly [arrow: Edge, way: readonly Position[]])[];
 }
 
 /** Limits waypoints to keep the layout compact. Further edges pass behind jobs. */
-const BETWEEN_MAX = 100;
+const WAYPOINTS_MAX = 100;
 const SWEEPS = 4;
 
-export function placeChain(names: readonly string[], arrows: readonly Arrow[]): Picture {
+export function layOutGraph(names: readonly string[], arrows: readonly Edge[]): GraphLayout {
   const columnOf = columnsOf(names, arrows);
   const columns = Array.from({ length: Math.max(...columnOf.values()) + 1 }, (): string[] => []);
   for (const [name, column] of columnOf) columns[column]?.push(name);
-  let left = BETWEEN_MAX;
-  const ways = arrows.map(({ from, to }) => {
+  let left = WAYPOINTS_MAX;
+  const routes = arrows.map(({ from, to }) => {
     const first = (columnOf.get(from) ?? 0) + 1;
     const crossed = Math.max(0, (columnOf.get(to) ?? 0) - first);
     left -= crossed;
-    const between = Array.from({ length: left < 0 ? 0 : crossed }, (_, at) => `${from} ${to} ${at}`);
-    for (const [at, id] of between.entries()) columns[first + at]?.push(id);
-    return [from, ...between, to];
+    const waypoints = Array.from({ length: left < 0 ? 0 : crossed }, (_, at) => `${from} ${to} ${at}`);
+    for (const [at, id] of waypoints.entries()) columns[first + at]?.push(id);
+    return [from, ...waypoints, to];
   });
-  sortRows(columns, ways);
+  sortRows(columns, routes);
   const rows = Math.max(...columns.map(({ length }) => length));
-  const places = new Map<string, Place>();
+  const positions = new Map<string, Position>();
   for (const [column, ids] of columns.entries())
-    for (const [at, id] of ids.entries()) places.set(id, { column, row: at + (rows - ids.length) / 2 });
+    for (const [at, id] of ids.entries()) positions.set(id, { column, row: at + (rows - ids.length) / 2 });
   return {
     columns: columns.length,
     rows,
-    jobs: [...places].filter(([id]) => columnOf.has(id)),
-    arrows: arrows.map((arrow, at) => [arrow, (ways[at] ?? []).flatMap((id) => places.get(id) ?? [])]),
+    jobs: [...positions].filter(([id]) => columnOf.has(id)),
+    arrows: arrows.map((arrow, at) => [arrow, (routes[at] ?? []).flatMap((id) => positions.get(id) ?? [])]),
   };
 }
 
-function columnsOf(names: readonly string[], arrows: readonly Arrow[]): ReadonlyMap<string, number> {
+function columnsOf(names: readonly string[], arrows: readonly Edge[]): ReadonlyMap<string, number> {
   const columns = new Map<string, number>();
   const columnOf = (name: string): number => {
     const known = columns.get(name);
@@ -72,14 +72,14 @@ function columnsOf(names: readonly string[], arrows: readonly Arrow[]): Readonly
 }
 
 /** Barycentre heuristic: sorts each column by the mean position of its neighbours, sweeping in alternate directions. */
-function sortRows(columns: readonly string[][], ways: readonly (readonly string[])[]): void {
+function sortRows(columns: readonly string[][], routes: readonly (readonly string[])[]): void {
   const before = new Map<string, string[]>();
-  const behind = new Map<string, string[]>();
-  for (const way of ways) {
+  const successors = new Map<string, string[]>();
+  for (const way of routes) {
     for (const [at, to] of way.slice(1).entries()) {
       const from = way[at] ?? '';
       before.set(to, [...(before.get(to) ?? []), from]);
-      behind.set(from, [...(behind.get(from) ?? []), to]);
+      successors.set(from, [...(successors.get(from) ?? []), to]);
     }
   }
   /** Relative vertical positions, from 0 (top) to 1. */
@@ -90,7 +90,7 @@ function sortRows(columns: readonly string[][], ways: readonly (readonly string[
   for (const ids of columns) note(ids);
   const heightOf = (id: string) => heights.get(id) ?? 0;
   for (let sweep = 0; sweep < SWEEPS; sweep += 1) {
-    const [ordered, near] = sweep % 2 === 0 ? [columns, before] : [columns.toReversed(), behind];
+    const [ordered, near] = sweep % 2 === 0 ? [columns, before] : [columns.toReversed(), successors];
     for (const ids of ordered) {
       const middles = new Map(ids.map((id) => [id, mean((near.get(id) ?? [id]).map(heightOf))]));
       ids.sort((left, right) => (middles.get(left) ?? 0) - (middles.get(right) ?? 0));

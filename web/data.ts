@@ -14,43 +14,43 @@ import {
   useQuery,
 } from '@tanstack/react-query';
 import type { Staleness } from '../src/jobs/staleness.ts';
-import { ask, part, Refusal, type Reply } from './api.ts';
+import { ApiError, encodeSegment, fetchJson, type Reply } from './api.ts';
 import { dropDrafts } from './drafts.ts';
 import { followEvents, hasEvents } from './events.ts';
-import { useForeign } from './foreign.ts';
-import { noteIndex, reloadChanged } from './reload.ts';
-import { signIn, tokenHere } from './sign-in.ts';
+import { useOriginError } from './foreign.ts';
+import { recordIndex, reloadChanged } from './reload.ts';
+import { authEvents, storedToken } from './sign-in.ts';
 
-export const SOON_MS = 2_000;
-export const LATER_MS = 10_000;
+export const FAST_POLL_MS = 2_000;
+export const SLOW_POLL_MS = 10_000;
 /** Polling interval while the event stream is connected. */
-const CALM_MS = 30_000;
+const IDLE_POLL_MS = 30_000;
 /** The largest fraction of time that a polled query may spend waiting for the server. */
-const SHARE = 1 / 40;
+const LOAD_SHARE_MAX = 1 / 40;
 const RETRY_MS_MAX = 5_000;
 /**
  * Polled with a short timeout to detect an unreachable server, because connections to a dead machine hang. Also detects
  * a token that is no longer valid.
  */
-export const SMALLEST = '/v1/whoami';
-const SMALLEST_MS = 5_000;
-const ANSWER_MS = 60_000;
+export const PROBE_PATH = '/v1/whoami';
+const PROBE_TIMEOUT_MS = 5_000;
+const REQUEST_TIMEOUT_MS = 60_000;
 /** The cheapest read of the state. Its headers tell whether the server's data is stale. */
 const STALENESS_PROBE = '/v1/settings';
 
 /** After a 401, refetch the probe, whose failure shows the sign-in form. */
-const lookForStranger = (error: Error, path?: unknown) => {
-  if (error instanceof Refusal && error.status === 401 && path !== SMALLEST)
-    void client.invalidateQueries({ queryKey: [SMALLEST] });
+const recheckAuth = (error: Error, path?: unknown) => {
+  if (error instanceof ApiError && error.status === 401 && path !== PROBE_PATH)
+    void client.invalidateQueries({ queryKey: [PROBE_PATH] });
 };
 
 export const client: QueryClient = new QueryClient({
-  queryCache: new QueryCache({ onError: (error, { queryKey: [path] }) => lookForStranger(error, path) }),
-  mutationCache: new MutationCache({ onError: (error) => lookForStranger(error) }),
+  queryCache: new QueryCache({ onError: (error, { queryKey: [path] }) => recheckAuth(error, path) }),
+  mutationCache: new MutationCache({ onError: (error) => recheckAuth(error) }),
   defaultOptions: {
     queries: {
       // Client errors are permanent. Anything else may be transient.
-      retry: (count, error) => !(error instanceof Refusal && error.status < 500) && count < 3,
+      retry: (count, error) => !(error instanceof ApiError && error.status < 500) && count < 3,
       retryDelay: (count) => Math.min(500 * 2 ** count, RETRY_MS_MAX),
       placeholderData: keepPreviousData,
       networkMode: 'always',
@@ -65,10 +65,10 @@ export function startEvents(): void {
     () => void client.refetchQueries({ type: 'active' }),
   );
   // The event stream may stay open while offline, and the next poll may be a long way off.
-  addEventListener('offline', () => void client.invalidateQueries({ queryKey: [SMALLEST] }));
+  addEventListener('offline', () => void client.invalidateQueries({ queryKey: [PROBE_PATH] }));
   // Do not leave one user's data for the next.
-  signIn.addEventListener('changed', () => {
-    if (tokenHere() === null) dropDrafts();
+  authEvents.addEventListener('changed', () => {
+    if (storedToken() === null) dropDrafts();
     void client.resetQueries();
   });
 }
@@ -79,10 +79,10 @@ type Timed<Body> = Reply<Body> & { readonly tookMs: number; readonly path: strin
 /** A null path disables the query. */
 export function useApi<Body>(
   path: string | null,
-  everyMs: number | false = LATER_MS,
-  load: typeof ask<Body> = ask,
+  everyMs: number | false = SLOW_POLL_MS,
+  load: typeof fetchJson<Body> = fetchJson,
 ): UseQueryResult<Timed<Body>> {
-  return useQuery(question(path, everyMs, load));
+  return useQuery(apiQueryOptions(path, everyMs, load));
 }
 
 /** Null while the server's data is up to date. */
@@ -98,21 +98,21 @@ function probeStaleness(): void {
 }
 
 /** Like `useApi` for several paths. Results are in the same order. */
-export function useEach<Body>(paths: readonly string[]): readonly UseQueryResult<Timed<Body>>[] {
-  return useQueries({ queries: paths.map((path) => question<Body>(path, LATER_MS, ask)) });
+export function useApiEach<Body>(paths: readonly string[]): readonly UseQueryResult<Timed<Body>>[] {
+  return useQueries({ queries: paths.map((path) => apiQueryOptions<Body>(path, SLOW_POLL_MS, fetchJson)) });
 }
 
-function question<Body>(path: string | null, everyMs: number | false, load: typeof ask<Body>) {
+function apiQueryOptions<Body>(path: string | null, everyMs: number | false, load: typeof fetchJson<Body>) {
   // No event reports replication progress or servers waiting to join, so keep polling.
-  const isMeasured = path === '/v1/cluster' && everyMs === SOON_MS;
+  const needsPolling = path === '/v1/cluster' && everyMs === FAST_POLL_MS;
   return queryOptions({
     queryKey: [path],
     enabled: path !== null,
     queryFn: async ({ signal }) => {
       const startedMs = performance.now();
-      const limit = AbortSignal.timeout(path === SMALLEST ? SMALLEST_MS : ANSWER_MS);
+      const limit = AbortSignal.timeout(path === PROBE_PATH ? PROBE_TIMEOUT_MS : REQUEST_TIMEOUT_MS);
       const reply = await load(path ?? '', { signal: AbortSignal.any([signal, limit]) });
-      noteIndex(client, path ?? '', reply.index);
+      recordIndex(client, path ?? '', reply.index);
       if (reply.staleness !== null && path !== STALENESS_PROBE) probeStaleness();
       return { ...reply, path, tookMs: Math.round(performance.now() - startedMs) };
     },
@@ -120,10 +120,10 @@ function question<Body>(path: string | null, everyMs: number | false, load: type
       everyMs !== false &&
       (({ state }) => {
         // Stop polling after a 401: the server records every failed attempt.
-        const isStranger = state.error instanceof Refusal && state.error.status === 401;
-        if (!isStranger && path === STALENESS_PROBE && state.data?.staleness) return SOON_MS;
-        const pauseMs = hasEvents() && !isMeasured ? CALM_MS : everyMs;
-        return !isStranger && Math.max(pauseMs, (state.data?.tookMs ?? 0) / SHARE);
+        const isUnauthorized = state.error instanceof ApiError && state.error.status === 401;
+        if (!isUnauthorized && path === STALENESS_PROBE && state.data?.staleness) return FAST_POLL_MS;
+        const pauseMs = hasEvents() && !needsPolling ? IDLE_POLL_MS : everyMs;
+        return !isUnauthorized && Math.max(pauseMs, (state.data?.tookMs ?? 0) / LOAD_SHARE_MAX);
       }),
     // Keep the old object if nothing changed, to avoid a re-render.
     structuralSharing: (before, after) => {
@@ -134,16 +134,16 @@ function question<Body>(path: string | null, everyMs: number | false, load: type
 }
 
 /** Loads all pages of a list, without polling. A null path disables the query. */
-export function useAll<Item>(path: string | null): UseQueryResult<readonly Item[]> {
+export function useAllPages<Item>(path: string | null): UseQueryResult<readonly Item[]> {
   return useQuery({
     queryKey: ['all', path],
     enabled: path !== null,
     queryFn: async ({ signal }) => {
       const items: Item[] = [];
       for (let more: string | null = ''; more !== null; ) {
-        const { body }: Reply<Page<Item>> = await ask(`${path}${more}`, { signal });
+        const { body }: Reply<Page<Item>> = await fetchJson(`${path}${more}`, { signal });
         items.push(...body.items);
-        more = body.next === null ? null : `&cursor=${part(body.next)}`;
+        more = body.next === null ? null : `&cursor=${encodeSegment(body.next)}`;
       }
       return items;
     },
@@ -157,14 +157,14 @@ export interface Page<Item> {
 
 /**
  * The server scans a limited number of rows per request, so a page may be short. The returned loader follows the cursor
- * until it has `limit` items or has made `answersMax` requests.
+ * until it has `limit` items or has made `requestsMax` requests.
  */
-export function askOn<Item>(limit: number, answersMax: number): typeof ask<Page<Item>> {
+export function pagedLoader<Item>(limit: number, requestsMax: number): typeof fetchJson<Page<Item>> {
   return async (path, request) => {
-    const reply = await ask<Page<Item>>(path, request);
+    const reply = await fetchJson<Page<Item>>(path, request);
     let { items, next } = reply.body;
-    for (let answers = 1; next !== null && items.length < limit && answers < answersMax; answers += 1) {
-      const { body } = await ask<Page<Item>>(`${path}&cursor=${part(next)}`, request);
+    for (let requests = 1; next !== null && items.length < limit && requests < requestsMax; requests += 1) {
+      const { body } = await fetchJson<Page<Item>>(`${path}&cursor=${encodeSegment(next)}`, request);
       items = [...items, ...body.items].slice(0, limit);
       next = body.next;
     }
@@ -177,7 +177,7 @@ function isSame(old: Reply<unknown>, fresh: Reply<unknown>): boolean {
   return old === fresh || textOf(old) === textOf(fresh);
 }
 
-export interface Order<Body = unknown> {
+export interface WriteRequest<Body = unknown> {
   readonly method: 'POST' | 'PUT' | 'DELETE';
   readonly path: string;
   readonly body?: unknown;
@@ -192,29 +192,29 @@ export interface Started {
 }
 
 /** Sends write requests in sequence, continuing after an error response, and then refetches all queries. */
-export function useOrders<Body = unknown>(mutationKey: readonly string[] = []) {
-  const isForeign = useForeign() !== undefined;
+export function useWrites<Body = unknown>(mutationKey: readonly string[] = []) {
+  const isCrossOrigin = useOriginError() !== undefined;
   const mutation = useMutation({
     mutationKey,
-    mutationFn: async (orders: readonly Order<Body>[]) => {
+    mutationFn: async (writes: readonly WriteRequest<Body>[]) => {
       const replies: Reply<Body>[] = [];
-      const refusals: Refusal[] = [];
-      for (const { path, untilDone, ...request } of orders) {
+      const errors: ApiError[] = [];
+      for (const { path, untilDone, ...request } of writes) {
         try {
-          const reply = await ask<Body>(path, request);
+          const reply = await fetchJson<Body>(path, request);
           replies.push(reply);
           await untilDone?.(reply.body);
         } catch (error) {
-          if (!(error instanceof Refusal) || orders.length === 1) throw error;
-          refusals.push(error);
+          if (!(error instanceof ApiError) || writes.length === 1) throw error;
+          errors.push(error);
         }
       }
-      const [first] = refusals;
+      const [first] = errors;
       if (first === undefined) return replies;
-      throw new Refusal(first.status, `${refusals.length} of ${orders.length} requests failed: ${first.message}`);
+      throw new ApiError(first.status, `${errors.length} of ${writes.length} requests failed: ${first.message}`);
     },
     onSettled: () => client.invalidateQueries(),
   });
   // `isDisabled` disables the buttons that trigger the mutation.
-  return { ...mutation, isDisabled: mutation.isPending || isForeign };
+  return { ...mutation, isDisabled: mutation.isPending || isCrossOrigin };
 }

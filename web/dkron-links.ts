@@ -2,9 +2,9 @@
 
 /** Returns the equivalent path relative to the UI root, or undefined if there is none. */
 export function fromDkron(hash: string): string | undefined {
-  const [, place = '', name = ''] = /^#\/(\w*)(?:\/([^/?]+))?/.exec(hash) ?? [];
-  if (place === 'busy') return '/runs';
-  if (place !== 'jobs') return undefined;
+  const [, section = '', name = ''] = /^#\/(\w*)(?:\/([^/?]+))?/.exec(hash) ?? [];
+  if (section === 'busy') return '/runs';
+  if (section !== 'jobs') return undefined;
   if (name === 'create') return '/new';
   return name === '' ? '/jobs' : `/jobs/${name}`;
 }

@@ -54,10 +54,10 @@ const DEFAULTS: Document = Object.fromEntries(
 /** Returns the job's definition without default values and server-generated fields. */
 export function definitionOf(job: object): Document {
   const document = job as Document;
-  const stated = Object.keys(DEFAULTS)
+  const explicit = Object.keys(DEFAULTS)
     .filter((name) => Object.hasOwn(document, name) && !isDefault(document[name], DEFAULTS[name]))
     .map((name) => [name, document[name]]);
-  return inShort(Object.fromEntries(stated));
+  return toShorthand(Object.fromEntries(explicit));
 }
 
 function isDefault(value: unknown, standard: unknown): boolean {
@@ -66,7 +66,7 @@ function isDefault(value: unknown, standard: unknown): boolean {
 }
 
 /** Rewrites a shell executor and its options to the `command` shorthand. */
-function inShort(document: Document): Document {
+function toShorthand(document: Document): Document {
   const { executor, executor_config: config, ...rest } = document;
   if (executor !== 'shell' || !isDocument(config) || config['shell'] !== 'true') return document;
   const { command, shell: _, ...others } = config;

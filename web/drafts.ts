@@ -3,15 +3,15 @@ import type { Document } from './draft.ts';
 import { parseExactly } from './exact-json.ts';
 
 /** The version that an edit is based on. */
-export interface Base {
+export interface BaseVersion {
   readonly document: Document;
   /** The job's `modified_index`, or null if the job does not exist. */
   readonly index: number | null;
 }
 
-export interface KeptDraft {
+export interface StoredDraft {
   readonly text: string;
-  readonly base: Base;
+  readonly base: BaseVersion;
   /** Options entered for other executors, restored if the user switches back. */
   readonly aside: readonly (readonly [executor: string, fields: Document])[];
 }
@@ -20,13 +20,13 @@ const PREFIX = 'carillon-draft ';
 const DRAFTS_MAX = 20;
 
 /** `page` is a key such as `edit nightly-report`. */
-export function keptDraft(page: string): KeptDraft | undefined {
+export function loadDraft(page: string): StoredDraft | undefined {
   const text = sessionStorage.getItem(PREFIX + page);
-  return text === null ? undefined : (parseExactly(text) as KeptDraft);
+  return text === null ? undefined : (parseExactly(text) as StoredDraft);
 }
 
-export function keepDraft(page: string, draft: KeptDraft): void {
-  const others = keptKeys().filter((key) => key !== PREFIX + page);
+export function storeDraft(page: string, draft: StoredDraft): void {
+  const others = storedKeys().filter((key) => key !== PREFIX + page);
   for (const key of others.slice(DRAFTS_MAX - 1)) sessionStorage.removeItem(key);
   try {
     sessionStorage.setItem(PREFIX + page, JSON.stringify(draft));
@@ -40,9 +40,9 @@ export function dropDraft(page: string): void {
 }
 
 export function dropDrafts(): void {
-  for (const key of keptKeys()) sessionStorage.removeItem(key);
+  for (const key of storedKeys()) sessionStorage.removeItem(key);
 }
 
-function keptKeys(): readonly string[] {
+function storedKeys(): readonly string[] {
   return Object.keys(sessionStorage).filter((key) => key.startsWith(PREFIX));
 }

@@ -1,8 +1,8 @@
 /** Subscribes to the server's change events over one connection per tab. */
 import type { ChangeEvent } from '../src/api/rows/cluster-answers.ts';
-import { open, Refusal } from './api.ts';
+import { ApiError, fetchResponse } from './api.ts';
 import { eventsOf } from './server-events.ts';
-import { signIn } from './sign-in.ts';
+import { authEvents } from './sign-in.ts';
 
 /** Responses at `index` or later include the change. */
 export type ChangeListener = (change: ChangeEvent, index: number) => void;
@@ -24,21 +24,21 @@ export function hasEvents(): boolean {
 export function followEvents(onChange: ChangeListener, onLost: () => void): void {
   let stop = new AbortController();
   // Browsers allow six connections per server across all tabs, so hidden tabs disconnect.
-  const look = () => {
+  const reconnect = () => {
     stop.abort();
     stop = new AbortController();
     isOpen = false;
     if (!document.hidden) void follow(stop.signal, onChange, onLost);
   };
-  look();
-  document.addEventListener('visibilitychange', look);
-  signIn.addEventListener('changed', look);
+  reconnect();
+  document.addEventListener('visibilitychange', reconnect);
+  authEvents.addEventListener('changed', reconnect);
 }
 
 async function follow(signal: AbortSignal, onChange: ChangeListener, onLost: () => void): Promise<void> {
   for (let pauseMs = RETRY_MS; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS_MAX)) {
     try {
-      const { body } = await open('/v1/events', { signal });
+      const { body } = await fetchResponse('/v1/events', { signal });
       for await (const { id, event } of eventsOf<ChangeEvent>(body)) {
         if (signal.aborted) return;
         isOpen = true;
@@ -47,7 +47,7 @@ async function follow(signal: AbortSignal, onChange: ChangeListener, onLost: () 
       }
     } catch (error) {
       // Do not retry a rejected token: the server records every failed attempt.
-      if (error instanceof Refusal && error.status === 401) return;
+      if (error instanceof ApiError && error.status === 401) return;
     }
     if (signal.aborted) return;
     if (isOpen) {

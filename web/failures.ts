@@ -1,11 +1,11 @@
 /** Loads the failures in a period that the user selects. */
 import type { Failures } from '../src/api/rows/run-answers.ts';
-import { useAddress } from './address.ts';
+import { useUrlState } from './address.ts';
 import { query } from './api.ts';
 import type { Failure } from './api-types.ts';
-import { LATER_MS, useApi } from './data.ts';
+import { SLOW_POLL_MS, useApi } from './data.ts';
 import { EXEC_JOB } from './jobs.ts';
-import { clockAndZone, isInstant } from './time.ts';
+import { formatTimeWithZone, isInstant } from './time.ts';
 
 /** Each period's API value and the label that follows "since". */
 export const SINCE = [
@@ -21,7 +21,7 @@ const KEY = 'since';
 
 /** Returns a duration or a timestamp in ms. Invalid URL values are ignored. The last choice becomes the default. */
 export function useSince(): readonly [string, (since: string) => void] {
-  const [read, write] = useAddress();
+  const [read, write] = useUrlState();
   const choose = (since: string) => {
     // A timestamp would be a poor default, because it ages.
     if (isSpan(since)) localStorage.setItem(KEY, since);
@@ -36,18 +36,18 @@ export function isSpan(since: string): boolean {
 }
 
 /** For example, `since yesterday`. */
-export function sinceWords(since: string, zone: string): string {
+export function formatSince(since: string, zone: string): string {
   const span = SINCE.find(([name]) => name === since);
-  return `since ${span === undefined ? clockAndZone(Number(since), zone) : span[1]}`;
+  return `since ${span === undefined ? formatTimeWithZone(Number(since), zone) : span[1]}`;
 }
 
 /**
  * Whether the job has recovered. Disabled jobs and `carillon exec` commands also stop failing, but have not recovered.
  */
-export function isMended({ is_lasting: isLasting, disabled, job }: Failure): boolean {
+export function hasRecovered({ is_lasting: isLasting, disabled, job }: Failure): boolean {
   return !isLasting && !disabled && job !== EXEC_JOB;
 }
 
 export function useFailures(since: string) {
-  return useApi<Failures>(`/v1/failures${query({ since, limit: 200 })}`, LATER_MS);
+  return useApi<Failures>(`/v1/failures${query({ since, limit: 200 })}`, SLOW_POLL_MS);
 }

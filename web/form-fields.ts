@@ -17,12 +17,12 @@ import {
   UNITS,
   VARIABLES,
 } from './formats.ts';
-import { executorOf, isShort } from './job-draft.ts';
+import { executorOf, usesShorthand } from './job-draft.ts';
 
 type Field = (typeof DOCUMENT_FIELDS)[number];
 
 /** Fields with dedicated inputs in the form. */
-const MAIN = [
+const MAIN_FIELDS = [
   'name',
   'schedule',
   'parent_job',
@@ -39,12 +39,12 @@ const MAIN = [
   'owner',
   'metadata',
 ];
-const OF_SHELL = ['env', 'pipefail', 'processes', 'background'];
-const ELSEWHERE = ['command', 'executor', 'executor_config'];
+const SHELL_FIELDS = ['env', 'pipefail', 'processes', 'background'];
+const EXECUTOR_FIELDS = ['command', 'executor', 'executor_config'];
 
 /** Returns the remaining job fields, in reference order. */
 export function otherFields(document: Document): readonly Field[] {
-  const placed = [...MAIN, ...ELSEWHERE, ...(executorOf(document) === 'shell' ? OF_SHELL : [])];
+  const placed = [...MAIN_FIELDS, ...EXECUTOR_FIELDS, ...(executorOf(document) === 'shell' ? SHELL_FIELDS : [])];
   return DOCUMENT_FIELDS.filter(({ json }) => !placed.includes(json));
 }
 
@@ -67,16 +67,16 @@ const FORMATS: ReadonlyMap<string, Format> = new Map([
 ]);
 
 /** Returns the values of an enum field, or an empty list for other fields. */
-export function wordsOf({ kind: { type } }: Field): readonly string[] {
+export function enumValuesOf({ kind: { type } }: Field): readonly string[] {
   return /^`\w+`(, `\w+`)+$/.test(type) ? type.replaceAll('`', '').split(', ') : [];
 }
 
 /** Returns the field's description without Markdown. */
-export function meaningOf({ meaning }: Field): string {
+export function descriptionOf({ meaning }: Field): string {
   return plainText(meaning);
 }
 
-export function standardOf({ standard, standardText, kind }: Field): string {
+export function defaultTextOf({ standard, standardText, kind }: Field): string {
   if (standardText !== undefined) return plainText(standardText);
   return standard === null || standard === '' ? 'none' : String(kind.write(standard));
 }
@@ -108,7 +108,7 @@ export function optionFields(document: Document): readonly OptionField[] {
   const others = isDocument(config) ? Object.keys(config).filter((key) => !rows.some((row) => row.key === key)) : [];
   return [
     ...rows.map(({ key, type, lines, ...row }) => {
-      const path = key === 'command' && isShort(document) ? key : `executor_config.${key}`;
+      const path = key === 'command' && usesShorthand(document) ? key : `executor_config.${key}`;
       const format = OPTION_FORMATS.get(type) ?? (lines === undefined ? LINE : { ...TEXT, lines });
       return { ...row, path, format };
     }),
@@ -120,7 +120,7 @@ export function optionFields(document: Document): readonly OptionField[] {
 export function isShown(document: Document, path: string, isNew: boolean): boolean {
   const [field = ''] = path.split('.', 1);
   if (field === 'name') return isNew;
-  if (ELSEWHERE.includes(field)) return optionFields(document).some((option) => isWithin(path, option.path));
+  if (EXECUTOR_FIELDS.includes(field)) return optionFields(document).some((option) => isWithin(path, option.path));
   return DOCUMENT_FIELDS.some(({ json }) => json === field);
 }
 

@@ -2,7 +2,7 @@
  * Converts between job field values and input text. Unparsable text is kept as typed, for the server to reject, so that
  * no input is lost.
  */
-import { goDuration } from '../src/jobs/duration.ts';
+import { toGoDuration } from '../src/jobs/duration.ts';
 import { isDocument } from './draft.ts';
 import { parseExactly } from './exact-json.ts';
 import { BY_COMMA, BY_LINE, type PairsStyle, readPairs, writePairs } from './pairs.ts';
@@ -90,7 +90,7 @@ export function writeInstant(atMs: number): string {
 
 /** Converts to Go's duration syntax. Unparsable text is only trimmed. */
 export function readDuration(text: string): string {
-  return goDuration(text) ?? text.trim();
+  return toGoDuration(text) ?? text.trim();
 }
 
 function pairs(style: PairsStyle): Format {

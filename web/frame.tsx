@@ -3,18 +3,18 @@ import { type ReactNode, useState, useSyncExternalStore } from 'react';
 import { Link, useLocation } from 'wouter';
 import type { Cluster } from '../src/api/rows/cluster-answers.ts';
 import { type Staleness, stalenessText } from '../src/jobs/staleness.ts';
-import { Refusal } from './api.ts';
-import { SMALLEST, SOON_MS, useApi, useStaleness } from './data.ts';
-import { useForeign } from './foreign.ts';
-import { withoutThisServer } from './health.ts';
-import { useNotice } from './notices.ts';
-import { Empty } from './parts/card.tsx';
-import { Find } from './parts/find.tsx';
-import { Guard } from './parts/guard.tsx';
+import { ApiError } from './api.ts';
+import { FAST_POLL_MS, PROBE_PATH, useApi, useStaleness } from './data.ts';
+import { useOriginError } from './foreign.ts';
+import { describeOutage } from './health.ts';
+import { useToast } from './notices.ts';
+import { EmptyState } from './parts/card.tsx';
+import { GlobalSearch } from './parts/find.tsx';
+import { ErrorBoundary } from './parts/guard.tsx';
 import { TokenForm } from './parts/token-form.tsx';
-import { Who } from './parts/who.tsx';
-import { clockAndZone, useZone, type ZoneChoice, ZoneContext } from './time.ts';
-import { capital } from './words.ts';
+import { UserMenu } from './parts/who.tsx';
+import { formatTimeWithZone, useZone, type ZoneChoice, ZoneContext } from './time.ts';
+import { capitalize } from './words.ts';
 
 const MENU = [
   ['/', 'Overview'],
@@ -26,7 +26,7 @@ const MENU = [
 ] as const;
 
 /** Maps pages without a menu item to the item to highlight. */
-const BEHIND: Readonly<Record<string, string>> = { '/new': '/jobs', '/calendars': '/upcoming' };
+const MENU_PARENTS: Readonly<Record<string, string>> = { '/new': '/jobs', '/calendars': '/upcoming' };
 
 const ZONES: readonly (readonly [ZoneChoice, string])[] = [
   ['job', 'Job time'],
@@ -34,18 +34,18 @@ const ZONES: readonly (readonly [ZoneChoice, string])[] = [
   ['utc', 'UTC'],
 ];
 
-export function Frame({ children }: { readonly children: ReactNode }) {
+export function Layout({ children }: { readonly children: ReactNode }) {
   const [zone, setZone] = useState<ZoneChoice>(() => (localStorage.getItem('zone') as ZoneChoice | null) ?? 'mine');
-  const notice = useNotice();
+  const toast = useToast();
   const [path] = useLocation();
   const cluster = useApi<Cluster>('/v1/cluster').data?.body;
   const staleness = useStaleness();
-  const server = useApi(SMALLEST, SOON_MS);
-  const stranger = server.error instanceof Refusal && server.error.status === 401 ? server.error : undefined;
+  const server = useApi(PROBE_PATH, FAST_POLL_MS);
+  const authError = server.error instanceof ApiError && server.error.status === 401 ? server.error : undefined;
   // Keep the banner up while a retry is in flight.
-  const hasFailed = server.isRefetchError && !(server.error instanceof Refusal);
+  const hasFailed = server.isRefetchError && !(server.error instanceof ApiError);
   const isOnline = useIsOnline();
-  const isAway = (server.failureCount > 1 || hasFailed) && stranger === undefined;
+  const isUnreachable = (server.failureCount > 1 || hasFailed) && authError === undefined;
   return (
     <ZoneContext value={zone}>
       <button type="button" className="skip-link" onClick={() => document.getElementById('content')?.focus()}>
@@ -57,7 +57,7 @@ export function Frame({ children }: { readonly children: ReactNode }) {
           Carillon
         </Link>
         <Menu />
-        <Find />
+        <GlobalSearch />
         <select
           aria-label="Display time zone"
           value={zone}
@@ -72,30 +72,30 @@ export function Frame({ children }: { readonly children: ReactNode }) {
             </option>
           ))}
         </select>
-        <Who />
+        <UserMenu />
       </header>
-      {isAway && server.data !== undefined && (
+      {isUnreachable && server.data !== undefined && (
         <p className="away" role="alert">
-          {isOnline ? `This server is unreachable. ${withoutThisServer(cluster)}` : OFFLINE} The data shown may be out
-          of date. Retrying automatically.
+          {isOnline ? `This server is unreachable. ${describeOutage(cluster)}` : OFFLINE} The data shown may be out of
+          date. Retrying automatically.
         </p>
       )}
-      {!isAway && staleness !== null && <StaleBanner staleness={staleness} />}
-      <ForeignNotice />
+      {!isUnreachable && staleness !== null && <StaleBanner staleness={staleness} />}
+      <OriginBanner />
       <main id="content" tabIndex={-1}>
-        <Guard key={path}>
-          {stranger !== undefined ? (
-            <TokenForm refusal={stranger} />
-          ) : isAway && server.data === undefined ? (
-            <Away isOnline={isOnline} />
+        <ErrorBoundary key={path}>
+          {authError !== undefined ? (
+            <TokenForm refusal={authError} />
+          ) : isUnreachable && server.data === undefined ? (
+            <Unreachable isOnline={isOnline} />
           ) : (
             children
           )}
-        </Guard>
+        </ErrorBoundary>
       </main>
       <p className="notice" role="status">
-        {notice.text}
-        {notice.href !== undefined && <Link href={notice.href}>View</Link>}
+        {toast.text}
+        {toast.href !== undefined && <Link href={toast.href}>View</Link>}
       </p>
     </ZoneContext>
   );
@@ -105,7 +105,7 @@ function StaleBanner({ staleness }: { readonly staleness: Staleness }): ReactNod
   const zone = useZone();
   return (
     <p className="away" role="alert">
-      {capital(stalenessText(staleness, (atMs) => clockAndZone(atMs, zone, 'second')))}.
+      {capitalize(stalenessText(staleness, (atMs) => formatTimeWithZone(atMs, zone, 'second')))}.
       {staleness.reason === 'no-leader' && ' Without a quorum, no runs start and no changes can be made.'}
     </p>
   );
@@ -123,19 +123,19 @@ function useIsOnline(): boolean {
   return useSyncExternalStore(subscribe, () => navigator.onLine);
 }
 
-function Away({ isOnline }: { readonly isOnline: boolean }) {
-  if (!isOnline) return <Empty title="This device is offline">Retrying automatically.</Empty>;
+function Unreachable({ isOnline }: { readonly isOnline: boolean }) {
+  if (!isOnline) return <EmptyState title="This device is offline">Retrying automatically.</EmptyState>;
   return (
-    <Empty title="This server is unreachable">
+    <EmptyState title="This server is unreachable">
       Jobs keep running while the cluster has a quorum, and you can open this UI on any other server. In a single-server
       cluster, no runs start until the server is back. Retrying automatically.
-    </Empty>
+    </EmptyState>
   );
 }
 
 function Menu() {
   const [location] = useLocation();
-  const path = BEHIND[location] ?? location;
+  const path = MENU_PARENTS[location] ?? location;
   return (
     <nav className="menu" aria-label="Pages">
       {MENU.map(([href, text]) => {
@@ -165,8 +165,8 @@ function Bell() {
 }
 
 /** A banner that explains why the server rejects writes from this origin. */
-function ForeignNotice() {
-  const reason = useForeign();
+function OriginBanner() {
+  const reason = useOriginError();
   if (reason === undefined) return null;
   return (
     <p className="away" role="alert">

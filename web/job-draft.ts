@@ -2,15 +2,15 @@
 import { useEffect, useMemo, useRef, useState } from 'react';
 import { kindOf } from '../src/jobs/options/executor-kinds.ts';
 import { type Document, type Draft, readDraft, valueAt, withValue, writeDraft } from './draft.ts';
-import { type Base, dropDraft, type KeptDraft, keepDraft, keptDraft } from './drafts.ts';
-import { say } from './notices.ts';
+import { type BaseVersion, dropDraft, loadDraft, type StoredDraft, storeDraft } from './drafts.ts';
+import { showToast } from './notices.ts';
 
 export interface JobDraft {
   readonly text: string;
   readonly draft: Draft;
   /** The last successfully parsed document. */
   readonly document: Document;
-  readonly base: Base;
+  readonly base: BaseVersion;
   readonly isChanged: boolean;
   /** Whether the draft was restored from session storage. */
   readonly isFromBefore: boolean;
@@ -18,17 +18,17 @@ export interface JobDraft {
   change(path: string, value: unknown): void;
   chooseExecutor(executor: string): void;
   /** Restarts the edit from another base version. */
-  begin(base: Base, document: Document): void;
+  begin(base: BaseVersion, document: Document): void;
   /** Removes the stored draft after a save or discard. */
   drop(): void;
 }
 
-interface State extends KeptDraft {
+interface State extends StoredDraft {
   readonly document: Document;
 }
 
 /** Fields that are swapped when the executor changes. */
-const OF_EXECUTOR = [
+const EXECUTOR_FIELDS = [
   ...['command', 'executor', 'executor_config', 'env'],
   ...['pipefail', 'processes', 'background', 'memory', 'streams'],
 ];
@@ -37,12 +37,12 @@ export function executorOf(document: Document): string {
   return String(document['executor'] || 'shell');
 }
 
-export function useJobDraft(page: string, first: Base): JobDraft {
-  const [kept] = useState(() => keptDraft(page));
+export function useJobDraft(page: string, first: BaseVersion): JobDraft {
+  const [restored] = useState(() => loadDraft(page));
   const [state, setState] = useState<State>(() => {
-    const begun = kept ?? { text: writeDraft(first.document), base: first, aside: [] };
-    const read = readDraft(begun.text);
-    return { ...begun, document: read.type === 'document' ? read.document : begun.base.document };
+    const initial = restored ?? { text: writeDraft(first.document), base: first, aside: [] };
+    const read = readDraft(initial.text);
+    return { ...initial, document: read.type === 'document' ? read.document : initial.base.document };
   });
   const { text, base, aside, document } = state;
   const isChanged = text !== writeDraft(base.document);
@@ -50,7 +50,7 @@ export function useJobDraft(page: string, first: Base): JobDraft {
 
   useEffect(() => {
     if (!isChanged) return dropDraft(page);
-    if (!isDropped.current) keepDraft(page, { text, base, aside });
+    if (!isDropped.current) storeDraft(page, { text, base, aside });
     // Closing the tab loses the draft.
     const warn = (event: BeforeUnloadEvent) => event.preventDefault();
     addEventListener('beforeunload', warn);
@@ -58,7 +58,8 @@ export function useJobDraft(page: string, first: Base): JobDraft {
   }, [page, text, base, aside, isChanged]);
   useEffect(
     () => () => {
-      if (keptDraft(page) !== undefined) say('Your unsaved changes are kept in this tab. Reopen the form to continue.');
+      if (loadDraft(page) !== undefined)
+        showToast('Your unsaved changes are kept in this tab. Reopen the form to continue.');
     },
     [page],
   );
@@ -74,7 +75,7 @@ export function useJobDraft(page: string, first: Base): JobDraft {
     document,
     base,
     isChanged,
-    isFromBefore: kept !== undefined && isChanged,
+    isFromBefore: restored !== undefined && isChanged,
     writeText(next) {
       const read = readDraft(next);
       setState((before) => ({
@@ -87,8 +88,8 @@ export function useJobDraft(page: string, first: Base): JobDraft {
     chooseExecutor: (executor) =>
       changeDocument((before) => {
         const fields = Object.entries(before.document);
-        const left = Object.fromEntries(fields.filter(([field]) => OF_EXECUTOR.includes(field)));
-        const others = Object.fromEntries(fields.filter(([field]) => !OF_EXECUTOR.includes(field)));
+        const left = Object.fromEntries(fields.filter(([field]) => EXECUTOR_FIELDS.includes(field)));
+        const others = Object.fromEntries(fields.filter(([field]) => !EXECUTOR_FIELDS.includes(field)));
         const tried = new Map(before.aside).set(executorOf(before.document), left);
         return { document: { ...others, ...(tried.get(executor) ?? blankOf(executor)) }, aside: [...tried] };
       }),
@@ -103,12 +104,12 @@ export function useJobDraft(page: string, first: Base): JobDraft {
 /** Returns initial values for the executor's required options. */
 function blankOf(executor: string): Document {
   if (executor === 'shell') return { command: '' };
-  const needed = Object.entries(kindOf(executor)?.options ?? {}).filter(([, { isNeeded }]) => isNeeded === true);
-  const values = needed.map(([name, { form }]) => [name, form?.known?.[0] ?? '']);
+  const required = Object.entries(kindOf(executor)?.options ?? {}).filter(([, { isNeeded }]) => isNeeded === true);
+  const values = required.map(([name, { form }]) => [name, form?.known?.[0] ?? '']);
   return { executor, executor_config: Object.fromEntries(values) };
 }
 
 /** Whether the job uses the top-level `command` shorthand. */
-export function isShort(document: Document): boolean {
+export function usesShorthand(document: Document): boolean {
   return valueAt(document, 'command') !== undefined || !document['executor'];
 }

@@ -8,14 +8,14 @@ import { useApi } from './data.ts';
 export const EXEC_JOB = '_exec';
 
 /** Returns the name to display. */
-export function nameOf(job: string): string {
+export function displayNameOf(job: string): string {
   return job === EXEC_JOB ? 'carillon exec' : job;
 }
 
 /** Shown instead of a next run time that falls within a pause. */
-export const HELD = 'paused';
+export const PAUSED = 'paused';
 
-function isHeld({ paused, next }: Job): boolean {
+function isNextPaused({ paused, next }: Job): boolean {
   return isTime(next) && paused !== null && (paused.until === null || Date.parse(next) < Date.parse(paused.until));
 }
 
@@ -25,7 +25,7 @@ export function useJobs(fields: Parameters<typeof query>[0], everyMs?: number) {
     const all = data?.body ?? [];
     const jobs = all.filter(({ name }) => name !== EXEC_JOB);
     const hasExec = jobs.length < all.length;
-    const nexts = new Map(jobs.map((job) => [job.name, isHeld(job) ? HELD : job.next]));
+    const nexts = new Map(jobs.map((job) => [job.name, isNextPaused(job) ? PAUSED : job.next]));
     /** `total` counts all pages and is undefined while loading. `lines` also counts the internal job. */
     return { jobs, total: data && data.total - (hasExec ? 1 : 0), lines: data?.total ?? 0, hasExec, nexts };
   }, [data]);

@@ -20,7 +20,7 @@ import { createRoot } from 'react-dom/client';
 import { Route, Router, Switch } from 'wouter';
 import { client, startEvents } from './data.ts';
 import { fromDkron } from './dkron-links.ts';
-import { Frame } from './frame.tsx';
+import { Layout } from './frame.tsx';
 import { CalendarsPage } from './pages/calendars.tsx';
 import { ClusterPage } from './pages/cluster.tsx';
 import { EditorPage } from './pages/editor.tsx';
@@ -31,12 +31,12 @@ import { OverviewPage } from './pages/overview.tsx';
 import { RunPage } from './pages/run.tsx';
 import { RunsPage } from './pages/runs.tsx';
 import { UpcomingPage } from './pages/upcoming.tsx';
-import { Empty } from './parts/card.tsx';
+import { EmptyState } from './parts/card.tsx';
 import { ignoreSecondClicks } from './second-clicks.ts';
 
 const base = new URL(document.baseURI).pathname.replace(/\/$/, '');
-const place = fromDkron(location.hash);
-if (place !== undefined) history.replaceState(null, '', `${base}${place}`);
+const redirect = fromDkron(location.hash);
+if (redirect !== undefined) history.replaceState(null, '', `${base}${redirect}`);
 const root = document.getElementById('page');
 if (root !== null) {
   startEvents();
@@ -45,7 +45,7 @@ if (root !== null) {
     <StrictMode>
       <QueryClientProvider client={client}>
         <Router base={base}>
-          <Frame>
+          <Layout>
             <Switch>
               <Route path="/" component={OverviewPage} />
               <Route path="/jobs" component={JobsPage} />
@@ -61,10 +61,10 @@ if (root !== null) {
               <Route path="/jobs/:job">{({ job }) => <JobPage key={job} name={job} />}</Route>
               <Route path="/jobs/:job/runs/:run">{({ job, run }) => <RunPage key={run} job={job} id={run} />}</Route>
               <Route>
-                <Empty title="Page not found">Check the URL, or choose a page from the menu.</Empty>
+                <EmptyState title="Page not found">Check the URL, or choose a page from the menu.</EmptyState>
               </Route>
             </Switch>
-          </Frame>
+          </Layout>
         </Router>
       </QueryClientProvider>
     </StrictMode>,

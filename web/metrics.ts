@@ -1,14 +1,14 @@
 /** Reads Prometheus metrics from the server that served the UI. */
 import { useQuery } from '@tanstack/react-query';
-import { open } from './api.ts';
-import { LATER_MS } from './data.ts';
+import { fetchResponse } from './api.ts';
+import { SLOW_POLL_MS } from './data.ts';
 
 export function useMetrics() {
   const { data } = useQuery({
     queryKey: ['metrics'],
-    refetchInterval: LATER_MS,
+    refetchInterval: SLOW_POLL_MS,
     queryFn: async ({ signal }) => {
-      const response = await open('/metrics', { signal });
+      const response = await fetchResponse('/metrics', { signal });
       return { node: response.headers.get('X-Whom'), text: await response.text() };
     },
   });

@@ -1,6 +1,6 @@
 /** Evaluates a calendar for each day of a month. */
 
-import { type Calendar, type Hours, hoursOn, readCalendar } from '../src/jobs/calendar.ts';
+import { type Calendar, closedHoursOn, type Hours, readCalendar } from '../src/jobs/calendar.ts';
 import { DAY_SECONDS, dayNumberOf, daysInMonth, weekdayOf } from '../src/jobs/civil-date.ts';
 
 export interface Month {
@@ -29,7 +29,7 @@ export function daysOf(lines: readonly string[], { year, month }: Month): readon
   const first = dayNumberOf(year, month);
   return Array.from({ length: daysInMonth(year, month) }, (_, at) => {
     const day = first + at;
-    const hours = joined(hoursOn(calendar, day));
+    const hours = mergeRanges(closedHoursOn(calendar, day));
     const isWhole = hours.some(([from, to]) => from === 0 && to === DAY_SECONDS);
     const remarks =
       hours.length === 0 ? [] : remarked.filter(({ own }) => closes(own, day)).map(({ remark }) => remark);
@@ -43,7 +43,7 @@ export function daysOf(lines: readonly string[], { year, month }: Month): readon
 }
 
 /** Sorts the ranges and merges those that touch or overlap. */
-function joined(hours: readonly Hours[]): readonly Hours[] {
+function mergeRanges(hours: readonly Hours[]): readonly Hours[] {
   const all: Hours[] = [];
   for (const [from, to] of hours.toSorted(([one], [other]) => one - other)) {
     const [lastFrom, lastTo] = all.at(-1) ?? [from, from - 1];
@@ -54,7 +54,7 @@ function joined(hours: readonly Hours[]): readonly Hours[] {
 }
 
 function closes(calendar: Calendar, day: number): boolean {
-  return hoursOn(calendar, day).length > 0;
+  return closedHoursOn(calendar, day).length > 0;
 }
 
 function timeOf(second: number): string {

@@ -3,29 +3,29 @@ import { useSyncExternalStore } from 'react';
 
 const SHOWN_MS = 6_000;
 
-interface Notice {
+interface Toast {
   readonly text: string;
   readonly href?: string;
 }
 
-const NOTHING: Notice = { text: '' };
-let notice = NOTHING;
+const NOTHING: Toast = { text: '' };
+let current = NOTHING;
 let timer: ReturnType<typeof setTimeout> | undefined;
 const listeners = new Set<() => void>();
 
-export function say(text: string, href?: string): void {
+export function showToast(text: string, href?: string): void {
   show(href === undefined ? { text } : { text, href });
   timer = setTimeout(show, SHOWN_MS, NOTHING);
 }
 
-function show(next: Notice): void {
+function show(next: Toast): void {
   clearTimeout(timer);
-  notice = next;
+  current = next;
   for (const listener of listeners) listener();
 }
 
-export function useNotice(): Notice {
-  return useSyncExternalStore(subscribe, () => notice);
+export function useToast(): Toast {
+  return useSyncExternalStore(subscribe, () => current);
 }
 
 function subscribe(listener: () => void): () => void {

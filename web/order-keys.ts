@@ -4,11 +4,11 @@
  */
 
 /** The server forgets a key after ten minutes. */
-const KNOWN_MS = 540_000;
+const KEY_TTL_MS = 540_000;
 const REPEATED_MS = 1_000;
-const SUBJECTS_MAX = 100;
+const RESOURCES_MAX = 100;
 
-export interface OrderKey {
+export interface IdempotencyKey {
   readonly key: string;
   readonly order: string;
   readonly madeMs: number;
@@ -20,32 +20,32 @@ export interface OrderKey {
  * The latest request for each job, run or node. A different request replaces it, so "disable, enable, disable" uses
  * three keys.
  */
-const newest = new Map<string, OrderKey>();
+const newest = new Map<string, IdempotencyKey>();
 
 /** `order` is a fingerprint that is equal for identical requests. */
-export function keyOf(path: string, order: string): OrderKey {
+export function keyOf(path: string, order: string): IdempotencyKey {
   const nowMs = performance.now();
-  const subject = subjectOf(path);
+  const subject = resourceOf(path);
   const last = newest.get(subject);
-  if (last?.order === order && isKnown(last) && nowMs - last.answeredMs < REPEATED_MS) return last;
+  if (last?.order === order && isUnexpired(last) && nowMs - last.answeredMs < REPEATED_MS) return last;
   const made = { key: makeKey(), order, madeMs: nowMs, answeredMs: Number.POSITIVE_INFINITY };
   newest.delete(subject);
   newest.set(subject, made);
   const [oldest] = newest.keys();
-  if (newest.size > SUBJECTS_MAX && oldest !== undefined) newest.delete(oldest);
+  if (newest.size > RESOURCES_MAX && oldest !== undefined) newest.delete(oldest);
   return made;
 }
 
-export function isKnown({ madeMs }: OrderKey): boolean {
-  return performance.now() - madeMs < KNOWN_MS;
+export function isUnexpired({ madeMs }: IdempotencyKey): boolean {
+  return performance.now() - madeMs < KEY_TTL_MS;
 }
 
-export function noteAnswer(key: OrderKey): void {
+export function markAnswered(key: IdempotencyKey): void {
   key.answeredMs = performance.now();
 }
 
 /** Returns the resource, such as `jobs/report`, or '' for global requests such as pausing all jobs. */
-function subjectOf(path: string): string {
+function resourceOf(path: string): string {
   return /^\/v1\/([^/?]+\/[^/?]+)/.exec(path)?.[1] ?? '';
 }
 

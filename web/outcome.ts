@@ -1,13 +1,13 @@
 /** Maps schedule outcomes and run states to the statuses that the UI shows, each with a shape, a colour and a label. */
 import type { ListedRun, Run } from '../src/api/rows/run-answers.ts';
-import { reasonWords } from '../src/jobs/outcome-words.ts';
+import { describeReason } from '../src/jobs/outcome-words.ts';
 import type { PastFire, RunState } from './api-types.ts';
 import { duration } from './time.ts';
-import { withClockTimes } from './words.ts';
+import { withLocalTimes } from './words.ts';
 
-export type Kind = 'ok' | 'run' | 'late' | 'bad' | 'missed' | 'skip' | 'next';
+export type Status = 'ok' | 'run' | 'late' | 'bad' | 'missed' | 'skip' | 'next';
 
-export const WORDS: Readonly<Record<Kind, string>> = {
+export const STATUS_LABELS: Readonly<Record<Status, string>> = {
   ok: 'succeeded',
   run: 'running or queued',
   late: 'ran late',
@@ -18,27 +18,27 @@ export const WORDS: Readonly<Record<Kind, string>> = {
 };
 
 /** In ascending severity. Of overlapping markers, the most severe is shown. */
-export const WEIGHT: readonly Kind[] = ['next', 'skip', 'ok', 'late', 'run', 'missed', 'bad'];
+export const SEVERITY: readonly Status[] = ['next', 'skip', 'ok', 'late', 'run', 'missed', 'bad'];
 
 /** Longer than a leader failover takes. */
 const LATE_MS = 5_000;
 
-export function kindOfFire({ outcome, state, lateness_ms: latenessMs, made_up: isMadeUp }: PastFire): Kind {
+export function statusOfFire({ outcome, state, lateness_ms: latenessMs, made_up: isBackfilled }: PastFire): Status {
   // The time was backfilled.
-  if (isMadeUp === true) return 'late';
+  if (isBackfilled === true) return 'late';
   if (outcome === 'missed') return 'missed';
   if (outcome === 'skipped') return 'skip';
-  const kind = state === null || state === undefined ? (outcome === 'open' ? 'run' : 'ok') : kindOfRun(state);
+  const kind = state === null || state === undefined ? (outcome === 'open' ? 'run' : 'ok') : statusOfRun(state);
   return kind === 'ok' && (latenessMs ?? 0) >= LATE_MS ? 'late' : kind;
 }
 
-export function wordOfFire(fire: PastFire): string {
-  const kind = kindOfFire(fire);
+export function labelOfFire(fire: PastFire): string {
+  const kind = statusOfFire(fire);
   if (fire.made_up === true) return 'backfilled';
-  return kind === 'late' || !fire.state ? WORDS[kind] : wordOfRun(fire.state);
+  return kind === 'late' || !fire.state ? STATUS_LABELS[kind] : labelOfRun(fire.state);
 }
 
-export function kindOfRun(state: RunState): Kind {
+export function statusOfRun(state: RunState): Status {
   switch (state) {
     case 'delayed':
       return 'next';
@@ -56,7 +56,7 @@ export function kindOfRun(state: RunState): Kind {
   }
 }
 
-export function wordOfRun(state: RunState): string {
+export function labelOfRun(state: RunState): string {
   switch (state) {
     case 'delayed':
       return 'delayed';
@@ -85,8 +85,8 @@ export const CAUSES: Readonly<Record<Run['cause'], string>> = {
 };
 
 /** Returns what a queued run is waiting for, as a phrase that can follow "waiting". */
-export function waitOf({ why = '' }: Pick<ListedRun, 'why'>, zone: string): string {
-  return withClockTimes(why.replace(/^waits /, ''), zone);
+export function waitReasonOf({ why = '' }: Pick<ListedRun, 'why'>, zone: string): string {
+  return withLocalTimes(why.replace(/^waits /, ''), zone);
 }
 
 /** Returns the scheduled time, the delayed start time or the creation time, in that order of preference. */
@@ -95,7 +95,7 @@ export function timeOfRun(run: Pick<ListedRun, 'scheduled_at' | 'begins_at' | 'c
 }
 
 export function reasonOf({ reason, why, lateness_ms: latenessMs, count, outcome }: PastFire): string {
-  if (reason !== '') return why ?? reasonWords(reason);
+  if (reason !== '') return why ?? describeReason(reason);
   if ((count ?? 1) > 1) return `${count} times`;
   return outcome === 'ran' && (latenessMs ?? 0) >= LATE_MS ? `started ${duration(latenessMs ?? 0)} late` : '';
 }

@@ -23,9 +23,9 @@ export const BY_LINE: PairsStyle = { ends: '\\n', allowed: 'NAME=value, one per 
 export function readPairs(text: string, style: PairsStyle): PairsRead {
   const { ends, allowed } = style;
   const pairs = new Map<string, string>();
-  const fault = (message: string): PairsRead => ({ type: 'fault', message, allowed });
+  const invalid = (message: string): PairsRead => ({ type: 'fault', message, allowed });
   const blank = new RegExp(`[\\s${ends}]*`, 'y');
-  const patterns = SIGNS.map(({ sign, notInName }) => pairPattern(sign, notInName, ends));
+  const patterns = SEPARATORS.map(({ sign, notInName }) => pairPattern(sign, notInName, ends));
   for (let at = skip(blank, text, 0); at < text.length; at = skip(blank, text, at)) {
     const piece =
       text
@@ -33,11 +33,11 @@ export function readPairs(text: string, style: PairsStyle): PairsRead {
         .split(new RegExp(`[${ends}]`), 1)[0]
         ?.trim() ?? '';
     const found = patterns.map((pattern) => matchAt(pattern, text, at)).find((match) => match !== null);
-    if (!found) return fault(`“${piece}” has no value`);
+    if (!found) return invalid(`“${piece}” has no value`);
     const [whole, quotedName, name = '', quotedValue, value = ''] = found;
-    if (style === BY_COMMA && TWO_PAIRS.test(value)) return fault(`“${piece}” looks like more than one pair`);
+    if (style === BY_COMMA && TWO_PAIRS.test(value)) return invalid(`“${piece}” looks like more than one pair`);
     const key = unquote(quotedName) ?? name;
-    if (pairs.has(key)) return fault(`${key} is set more than once`);
+    if (pairs.has(key)) return invalid(`${key} is set more than once`);
     pairs.set(key, unquote(quotedValue) ?? value.trim());
     at += whole.length;
   }
@@ -62,7 +62,7 @@ const TWO_PAIRS = /\s[^\s=]+=/;
 const QUOTED = `"(?:[^"\\\\]|\\\\.)*"|'[^'\\n]*'`;
 
 /** Separators in order of precedence: `url: http://host/?a=b`, `role=web`, `role:web`. */
-const SIGNS = [
+const SEPARATORS = [
   { sign: ':(?=[^\\S\\n])', notInName: ':=' },
   { sign: '=', notInName: '=' },
   { sign: ':', notInName: ':' },

@@ -1,20 +1,20 @@
 /** Buffers the streamed output of one attempt as lines. */
-import { type Look, PLAIN, piecesOf, plainText } from './terminal.ts';
+import { PLAIN, plainText, segmentsOf, type TextStyle } from './terminal.ts';
 
-export interface PrintedLine {
+export interface OutputLine {
   readonly number: number;
   /** Includes escape sequences. */
   readonly raw: string;
   /** Without escape sequences, for searching. */
   readonly text: string;
   /** The style carried over from the previous line. */
-  readonly look: Look;
+  readonly look: TextStyle;
   /** Set if the line is a placeholder for output that the server did not keep. */
   readonly missingBytes?: number;
 }
 
-export interface Printed {
-  readonly lines: readonly PrintedLine[];
+export interface OutputSnapshot {
+  readonly lines: readonly OutputLine[];
   /** The number of characters dropped from the start to limit memory use. */
   readonly droppedCharacters: number;
 }
@@ -24,49 +24,49 @@ const CHARACTERS_MAX = 32_000_000;
 /** An unterminated line is broken once it exceeds this length. */
 const LINE_MAX = 1_000_000;
 
-export class PrintedOutput {
-  #lines: PrintedLine[] = [];
+export class OutputBuffer {
+  #lines: OutputLine[] = [];
   /** The unterminated last line. */
-  #rest = '';
-  #look = PLAIN;
+  #partial = '';
+  #style = PLAIN;
   #count = 0;
   #characters = 0;
   #dropped = 0;
 
   add(text: string): void {
-    const lines = (this.#rest + text).split('\n');
-    this.#rest = withoutOverwritten(lines.pop() ?? '');
+    const lines = (this.#partial + text).split('\n');
+    this.#partial = withoutOverwritten(lines.pop() ?? '');
     for (const line of lines) this.#push(withoutOverwritten(line.replace(/\r$/, '')));
-    if (this.#rest.length > LINE_MAX) this.#endLine();
+    if (this.#partial.length > LINE_MAX) this.#endLine();
     this.#trim();
   }
 
   miss(bytes: number): void {
-    if (this.#rest !== '') this.#endLine();
+    if (this.#partial !== '') this.#endLine();
     this.#lines.push({ number: 0, raw: '', text: '', look: PLAIN, missingBytes: bytes });
   }
 
   /** Returns a snapshot that later output does not change. */
-  get now(): Printed {
+  get now(): OutputSnapshot {
     const lines = [...this.#lines];
-    if (this.#rest !== '') lines.push(this.#lineOf(this.#rest));
+    if (this.#partial !== '') lines.push(this.#lineOf(this.#partial));
     return { lines, droppedCharacters: this.#dropped };
   }
 
   #endLine(): void {
-    this.#push(this.#rest);
-    this.#rest = '';
+    this.#push(this.#partial);
+    this.#partial = '';
   }
 
   #push(raw: string): void {
     this.#lines.push(this.#lineOf(raw));
     this.#count += 1;
     this.#characters += raw.length + 1;
-    if (raw.includes('\u001b')) this.#look = piecesOf(raw, this.#look).end;
+    if (raw.includes('\u001b')) this.#style = segmentsOf(raw, this.#style).end;
   }
 
-  #lineOf(raw: string): PrintedLine {
-    return { number: this.#count + 1, raw, text: plainText(raw), look: this.#look };
+  #lineOf(raw: string): OutputLine {
+    return { number: this.#count + 1, raw, text: plainText(raw), look: this.#style };
   }
 
   /** Drops a tenth of the limit at a time, so that trimming is rare. */

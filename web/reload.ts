@@ -2,9 +2,9 @@
 import type { Query, QueryClient } from '@tanstack/react-query';
 import type { ChangeEvent } from '../src/api/rows/cluster-answers.ts';
 
-const LEAST_MS = 1_000;
+const INTERVAL_MS_MIN = 1_000;
 /** A slow query waits this multiple of its response time before it is refetched. */
-const RESTS = 10;
+const BACKOFF_FACTOR = 10;
 /** Queries awaiting a refetch, with the log index that their response must reach. */
 const wanted = new Map<Query, number>();
 /**
@@ -12,7 +12,7 @@ const wanted = new Map<Query, number>();
  */
 const indexes = new WeakMap<Query, number>();
 
-export function noteIndex(client: QueryClient, path: string, index: number): void {
+export function recordIndex(client: QueryClient, path: string, index: number): void {
   const query = client.getQueryCache().find({ queryKey: [path] });
   if (query !== undefined) indexes.set(query, index);
 }
@@ -23,7 +23,7 @@ export function reloadChanged(client: QueryClient, change: ChangeEvent, index: n
     const path = String(query.queryKey[0]);
     // Queries that do not poll must not change while the user works with them.
     const isLive = query.observers.some(({ options }) => typeof options.refetchInterval === 'function');
-    if (!isLive || !isAbout(path, change)) continue;
+    if (!isLive || !isAffected(path, change)) continue;
     const isWaiting = wanted.has(query);
     // The log index does not reflect leadership, so always refetch the members.
     wanted.set(query, path === '/v1/members' ? Number.POSITIVE_INFINITY : Math.max(index, wanted.get(query) ?? 0));
@@ -37,14 +37,14 @@ async function reloadSoon(client: QueryClient, query: Query): Promise<void> {
   await query.promise?.catch(() => undefined);
   const { data, dataUpdatedAt, errorUpdatedAt } = query.state;
   const { tookMs = 0 } = (data ?? {}) as { readonly tookMs?: number };
-  const fromMs = Math.max(dataUpdatedAt, errorUpdatedAt) + Math.max(LEAST_MS, RESTS * tookMs);
+  const fromMs = Math.max(dataUpdatedAt, errorUpdatedAt) + Math.max(INTERVAL_MS_MIN, BACKOFF_FACTOR * tookMs);
   if (isOld()) await new Promise((resolve) => setTimeout(resolve, fromMs - Date.now()));
-  const isAsked = isOld();
+  const needsRefetch = isOld();
   wanted.delete(query);
-  if (isAsked) await client.refetchQueries({ queryKey: query.queryKey, exact: true, type: 'active' });
+  if (needsRefetch) await client.refetchQueries({ queryKey: query.queryKey, exact: true, type: 'active' });
 }
 
-function isAbout(path: string, { jobs, nodes, cluster }: ChangeEvent): boolean {
+function isAffected(path: string, { jobs, nodes, cluster }: ChangeEvent): boolean {
   const { pathname, searchParams } = new URL(path, 'http://server');
   if (/^\/v1\/(cluster|settings|whoami)$/.test(pathname)) return nodes || cluster;
   // Pauses and limits can affect any response about jobs.

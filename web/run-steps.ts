@@ -1,14 +1,14 @@
 /** Splits a run into the steps of its timeline, from due to finished. */
 import type { Execution, WholeRun } from '../src/api/rows/run-answers.ts';
-import { endingWords } from '../src/jobs/outcome-words.ts';
-import { type Kind, waitOf } from './outcome.ts';
-import { clock, duration } from './time.ts';
+import { describeEnding } from '../src/jobs/outcome-words.ts';
+import { type Status, waitReasonOf } from './outcome.ts';
+import { duration, formatTime } from './time.ts';
 
 export interface Step {
   readonly name: string;
   readonly fromMs: number;
   readonly toMs: number;
-  readonly kind: Kind | 'wait';
+  readonly kind: Status | 'wait';
   readonly took: string;
   readonly how?: string;
   readonly execution?: string;
@@ -18,9 +18,9 @@ export interface Step {
 
 /** The current wait of an active run that has no running attempt. */
 function lastStepOf(run: WholeRun, executions: readonly Execution[], zone: string) {
-  if (executions.length === 0) return { name: 'waiting', took: waitOf(run, zone) };
+  if (executions.length === 0) return { name: 'waiting', took: waitReasonOf(run, zone) };
   const { next_try_at: next } = run;
-  return { name: 'waiting to retry', took: next ? `until ${clock(next, zone, 'second')}` : '' };
+  return { name: 'waiting to retry', took: next ? `until ${formatTime(next, zone, 'second')}` : '' };
 }
 
 /** `executions` may be only the first of the run's executions. */
@@ -33,7 +33,7 @@ export function stepsOf(run: WholeRun, executions: readonly Execution[], nowMs: 
       fromMs: dueMs,
       toMs: dueMs,
       kind: 'ok',
-      took: clock(dueMs, zone, 'ms'),
+      took: formatTime(dueMs, zone, 'ms'),
     },
   ];
   if (run.scheduled_at !== null)
@@ -44,7 +44,7 @@ export function stepsOf(run: WholeRun, executions: readonly Execution[], nowMs: 
       kind: 'ok',
       took: `+${duration(createdMs - dueMs)}`,
     });
-  const hasTries = executions.some(({ attempt }) => attempt > 1);
+  const hasRetries = executions.some(({ attempt }) => attempt > 1);
   let fromMs = createdMs;
   for (const execution of executions) {
     const { id, node_name: node, attempt, outcome, started_at: startedAt, finished_at: finishedAt } = execution;
@@ -61,14 +61,14 @@ export function stepsOf(run: WholeRun, executions: readonly Execution[], nowMs: 
       });
     const endedMs = isOpen ? Math.max(startedMs, nowMs) : Math.max(startedMs, Date.parse(finishedAt));
     const kind = isOpen ? 'run' : outcome === 'succeeded' ? 'ok' : outcome === 'cancelled' ? 'skip' : 'bad';
-    const name = hasTries ? `attempt ${attempt} on ${node}` : `on ${node}`;
+    const name = hasRetries ? `attempt ${attempt} on ${node}` : `on ${node}`;
     steps.push({
       name,
       fromMs: startedMs,
       toMs: endedMs,
       kind,
       took: duration(endedMs - startedMs),
-      how: endingWords(execution),
+      how: describeEnding(execution),
       execution: id,
     });
     fromMs = executions.some((other) => other.attempt > attempt) ? endedMs : createdMs;

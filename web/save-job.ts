@@ -1,15 +1,15 @@
 /** Saves a job with optimistic concurrency control. */
 import { useMutation } from '@tanstack/react-query';
 import type { Job } from '../src/api/rows/job-answers.ts';
-import { ask, open, part, Refusal } from './api.ts';
+import { ApiError, encodeSegment, fetchJson, fetchResponse } from './api.ts';
 import { client } from './data.ts';
 import { type Document, definitionOf, writeDraft } from './draft.ts';
-import type { Base } from './drafts.ts';
+import type { BaseVersion } from './drafts.ts';
 import { parseExactly } from './exact-json.ts';
 
 interface Saving {
   readonly document: Document;
-  readonly base: Base;
+  readonly base: BaseVersion;
 }
 
 /** Resolves to the saved job or, on a conflict, to the stored version, whose index is null if the job was deleted. */
@@ -20,10 +20,10 @@ export function useSaveJob() {
       try {
         return {
           type: 'saved',
-          ...(await ask<Job>('/v1/jobs', { method: 'POST', body: writeDraft(document), headers })),
+          ...(await fetchJson<Job>('/v1/jobs', { method: 'POST', body: writeDraft(document), headers })),
         } as const;
       } catch (error) {
-        if (!(error instanceof Refusal) || error.status !== 412) throw error;
+        if (!(error instanceof ApiError) || error.status !== 412) throw error;
         return { type: 'changed', stored: await readJob(String(document['name'])) } as const;
       }
     },
@@ -32,22 +32,22 @@ export function useSaveJob() {
 }
 
 /** Changing the name creates a new job. */
-export function isNewJob(document: Document, { document: before, index }: Base): boolean {
+export function isNewJob(document: Document, { document: before, index }: BaseVersion): boolean {
   return index === null || document['name'] !== before['name'];
 }
 
-function conditionOf(document: Document, base: Base): Readonly<Record<string, string>> {
+function conditionOf(document: Document, base: BaseVersion): Readonly<Record<string, string>> {
   return isNewJob(document, base) ? { 'If-None-Match': '*' } : { 'If-Match': `"${base.index}"` };
 }
 
 /** Preserves the exact text of numbers. */
-export async function readJob(name: string, signal?: AbortSignal): Promise<Base> {
+export async function readJob(name: string, signal?: AbortSignal): Promise<BaseVersion> {
   try {
-    const response = await open(`/v1/jobs/${part(name)}`, signal === undefined ? {} : { signal });
+    const response = await fetchResponse(`/v1/jobs/${encodeSegment(name)}`, signal === undefined ? {} : { signal });
     const job = parseExactly(await response.text()) as Document;
     return { document: definitionOf(job), index: Number(job['modified_index']) };
   } catch (error) {
-    if (error instanceof Refusal && error.status === 404) return { document: {}, index: null };
+    if (error instanceof ApiError && error.status === 404) return { document: {}, index: null };
     throw error;
   }
 }

@@ -8,25 +8,25 @@ import { ROOT } from './root.ts';
 const KEY = `carillon-token ${ROOT.pathname}`;
 
 /** Emits `changed` when the user signs in or out in any tab. */
-export const signIn = new EventTarget();
+export const authEvents = new EventTarget();
 
 addEventListener('storage', ({ key }) => {
   // A null key means that storage was cleared.
-  if (key === KEY || key === null) tellChange();
+  if (key === KEY || key === null) emitChange();
 });
 
 /** Returns null if the user is signed out. */
-export function tokenHere(): string | null {
+export function storedToken(): string | null {
   return localStorage.getItem(KEY);
 }
 
 /** Pass null to sign out. */
-export function keepToken(token: string | null): void {
+export function storeToken(token: string | null): void {
   if (token === null) localStorage.removeItem(KEY);
   else localStorage.setItem(KEY, token);
-  tellChange();
+  emitChange();
 }
 
-function tellChange(): void {
-  signIn.dispatchEvent(new Event('changed'));
+function emitChange(): void {
+  authEvents.dispatchEvent(new Event('changed'));
 }

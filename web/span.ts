@@ -1,5 +1,5 @@
 /** The time ranges that a timeline can show on either side of now. */
-import { useAddress } from './address.ts';
+import { useUrlState } from './address.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -15,17 +15,17 @@ export type Span = (typeof SPANS)[number];
 export type SpanName = Span['name'];
 
 /** The number of markers that fit on half a row. */
-const MARKS = 30;
+const MARKERS = 30;
 
 export function useSpan(fallback: SpanName): readonly [Span, (name: SpanName) => void] {
-  const [read, write] = useAddress();
+  const [read, write] = useUrlState();
   const wanted = read('span') || fallback;
   return [SPANS.find(({ name }) => name === wanted) ?? SPANS[1], (name) => write('span', name)];
 }
 
 /** Returns the shortest range that shows several runs of a job with this interval. */
 export function spanFor(intervalMs: number): SpanName {
-  return (SPANS.find(({ ms }) => ms / intervalMs >= MARKS / 4) ?? SPANS[4]).name;
+  return (SPANS.find(({ ms }) => ms / intervalMs >= MARKERS / 4) ?? SPANS[4]).name;
 }
 
 export interface Range {
@@ -38,8 +38,8 @@ export interface Range {
  * Returns the range to request, rounded and slightly wider than the visible one so that the query key is stable for a
  * while.
  */
-export function askedRange({ ms }: Span, hasPast: boolean, nowMs: number, steps = MARKS): Range {
-  const slackMs = ms / MARKS;
+export function queryRange({ ms }: Span, hasPast: boolean, nowMs: number, steps = MARKERS): Range {
+  const slackMs = ms / MARKERS;
   const atMs = Math.floor(nowMs / slackMs) * slackMs;
   return { from: hasPast ? atMs - ms : atMs, to: atMs + ms + slackMs, step: `${ms / steps / 1_000}s` };
 }

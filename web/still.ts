@@ -2,14 +2,14 @@
 import { useRef, useState } from 'react';
 
 /** A change of `question`, the query key, updates the value even while it is frozen. */
-export function useStill<Value>(value: Value, question?: string | null | undefined) {
-  const [isPointed, setIsPointed] = useState(false);
-  const held = useRef({ value, question });
-  if (!isPointed || held.current.question !== question) held.current = { value, question };
-  const hold = {
+export function useFrozenOnHover<Value>(value: Value, question?: string | null | undefined) {
+  const [isHovered, setIsHovered] = useState(false);
+  const frozen = useRef({ value, question });
+  if (!isHovered || frozen.current.question !== question) frozen.current = { value, question };
+  const hoverProps = {
     // Touch input has no hover.
-    onPointerEnter: (event: { readonly pointerType: string }) => setIsPointed(event.pointerType === 'mouse'),
-    onPointerLeave: () => setIsPointed(false),
+    onPointerEnter: (event: { readonly pointerType: string }) => setIsHovered(event.pointerType === 'mouse'),
+    onPointerLeave: () => setIsHovered(false),
   };
-  return [held.current.value, hold] as const;
+  return [frozen.current.value, hoverProps] as const;
 }

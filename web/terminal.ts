@@ -5,38 +5,41 @@ const COLOUR_OR_MOVE = '\\[([0-9;:?<>=]*)[ -/]*([@-~])';
 const TITLE_OR_LINK = `\\][^${BELL}${ESCAPE}]*(?:${BELL}|${ESCAPE}\\\\)?`;
 const SEQUENCE = new RegExp(`${ESCAPE}(?:${COLOUR_OR_MOVE}|${TITLE_OR_LINK}|[()*+][0-9A-Za-z]|[0-Z\\\\^-z])`, 'g');
 /** Control characters other than tab. */
-const SILENT = /[^\P{Cc}\t]/gu;
+const CONTROL = /[^\P{Cc}\t]/gu;
 
 /** CSS class names, such as `bold` and `fg1`, and explicit colours. */
-export interface Look {
+export interface TextStyle {
   readonly marks: ReadonlySet<string>;
   readonly color?: string | undefined;
   readonly background?: string | undefined;
 }
 
-export interface Piece {
+export interface Segment {
   readonly text: string;
-  readonly look: Look;
+  readonly look: TextStyle;
 }
 
-export const PLAIN: Look = { marks: new Set() };
+export const PLAIN: TextStyle = { marks: new Set() };
 
 export function plainText(line: string): string {
-  return line.replace(SEQUENCE, '').replace(SILENT, '');
+  return line.replace(SEQUENCE, '').replace(CONTROL, '');
 }
 
 /** Splits a line into styled segments, and returns the style that carries over to the next line. */
-export function piecesOf(line: string, start: Look): { readonly pieces: readonly Piece[]; readonly end: Look } {
-  const pieces: Piece[] = [];
+export function segmentsOf(
+  line: string,
+  start: TextStyle,
+): { readonly pieces: readonly Segment[]; readonly end: TextStyle } {
+  const pieces: Segment[] = [];
   let [look, from] = [start, 0];
   const add = (to: number) => {
-    const text = line.slice(from, to).replace(SILENT, '');
+    const text = line.slice(from, to).replace(CONTROL, '');
     if (text !== '') pieces.push({ text, look });
   };
   for (const match of line.matchAll(SEQUENCE)) {
     add(match.index);
     from = match.index + match[0].length;
-    if (match[2] === 'm') look = changed(look, match[1] ?? '');
+    if (match[2] === 'm') look = applySgr(look, match[1] ?? '');
   }
   add(line.length);
   return { pieces, end: look };
@@ -51,7 +54,7 @@ const OFF: Readonly<Record<number, readonly string[]>> = {
   29: ['struck'],
 };
 
-function changed(before: Look, codes: string): Look {
+function applySgr(before: TextStyle, codes: string): TextStyle {
   const numbers = codes.split(/[;:]/).map(Number);
   const marks = new Set(before.marks);
   let { color, background } = before;
@@ -60,23 +63,23 @@ function changed(before: Look, codes: string): Look {
   };
   for (let at = 0; at < numbers.length; at += 1) {
     const code = numbers[at] ?? 0;
-    const [isBack, base] = [code % 60 >= 40 && code >= 40, code >= 90 ? 8 : 0];
+    const [isBackground, base] = [code % 60 >= 40 && code >= 40, code >= 90 ? 8 : 0];
     if (code === 0) {
       marks.clear();
       [color, background] = [undefined, undefined];
     } else if (ON[code] !== undefined) marks.add(ON[code]);
     else if (OFF[code] !== undefined) for (const mark of OFF[code]) marks.delete(mark);
     else if ((code >= 30 && code <= 49) || (code >= 90 && code <= 107)) {
-      unset(isBack ? 'bg' : 'fg');
-      if (isBack) background = undefined;
+      unset(isBackground ? 'bg' : 'fg');
+      if (isBackground) background = undefined;
       else color = undefined;
       if (code === 38 || code === 48) {
         const isTrue = numbers[at + 1] === 2;
         const named = isTrue ? rgb(numbers.slice(at + 2, at + 5)) : paletteColor(numbers[at + 2] ?? 0);
-        if (isBack) background = named;
+        if (isBackground) background = named;
         else color = named;
         at += isTrue ? 4 : 2;
-      } else if (code % 10 < 8) marks.add(`${isBack ? 'bg' : 'fg'}${(code % 10) + base}`);
+      } else if (code % 10 < 8) marks.add(`${isBackground ? 'bg' : 'fg'}${(code % 10) + base}`);
     }
   }
   return { marks, color, background };

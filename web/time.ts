@@ -5,12 +5,12 @@ import { createContext, useContext, useEffect, useState } from 'react';
 export type ZoneChoice = 'job' | 'mine' | 'utc';
 
 export const ZoneContext = createContext<ZoneChoice>('mine');
-const MINE = Intl.DateTimeFormat().resolvedOptions().timeZone;
+const LOCAL_ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
 
 export function useZone(ofJob?: string): string {
   const choice = useContext(ZoneContext);
   if (choice === 'utc') return 'UTC';
-  return choice === 'job' && ofJob !== undefined && ofJob !== '' ? ofJob : MINE;
+  return choice === 'job' && ofJob !== undefined && ofJob !== '' ? ofJob : LOCAL_ZONE;
 }
 
 /** Returns the current time and re-renders at the given interval. */
@@ -24,7 +24,7 @@ export function useNow(everyMs = 1_000): number {
 }
 
 /** Debounces a value. */
-export function useSettled<Value>(value: Value, afterMs = 250): Value {
+export function useDebounced<Value>(value: Value, afterMs = 250): Value {
   const [settled, setSettled] = useState(value);
   useEffect(() => {
     const timer = setTimeout(() => setSettled(value), afterMs);
@@ -56,7 +56,7 @@ export function precisionOf(times: readonly (string | number)[]): Precision {
 }
 
 /** Formats as `13:58`, adding seconds if they are not zero and the date if it is not today. */
-export function clock(at: string | number, zone: string, precision: Precision = 'minute'): string {
+export function formatTime(at: string | number, zone: string, precision: Precision = 'minute'): string {
   const atMs = typeof at === 'number' ? at : Date.parse(at);
   const isWhole = precision === 'minute' && atMs % 60_000 === 0;
   const time = format(zone, isWhole ? MINUTE : SECOND).format(atMs);
@@ -66,24 +66,24 @@ export function clock(at: string | number, zone: string, precision: Precision = 
 }
 
 /** Whether the zone has the same UTC offset as the browser. */
-export function isMine(zone: string, atMs = Date.now()): boolean {
-  return isSameClock(atMs, zone, MINE);
+export function isLocalOffset(zone: string, atMs = Date.now()): boolean {
+  return isSameOffset(atMs, zone, LOCAL_ZONE);
 }
 
-export function isSameClock(at: string | number, one: string, other: string): boolean {
+export function isSameOffset(at: string | number, one: string, other: string): boolean {
   const atMs = typeof at === 'number' ? at : Date.parse(at);
   return one === other || offsetOf(atMs, one) === offsetOf(atMs, other);
 }
 
 /** Like `clock`, but appends the zone if its offset differs from the browser's. */
-export function clockAndZone(at: string | number, zone: string, precision?: Precision): string {
+export function formatTimeWithZone(at: string | number, zone: string, precision?: Precision): string {
   const atMs = typeof at === 'number' ? at : Date.parse(at);
-  return `${clock(atMs, zone, precision)}${isMine(zone, atMs) ? '' : ` ${zone}`}`;
+  return `${formatTime(atMs, zone, precision)}${isLocalOffset(zone, atMs) ? '' : ` ${zone}`}`;
 }
 
 /** Returns a column heading such as `Due`, or `Due, UTC` if the zone's offset differs from the browser's. */
-export function headOfTimes(name: string, zone: string): string {
-  return isMine(zone) ? name : `${name}, ${zone}`;
+export function timeColumnLabel(name: string, zone: string): string {
+  return isLocalOffset(zone) ? name : `${name}, ${zone}`;
 }
 
 export function timeOf(atMs: number, zone: string): string {

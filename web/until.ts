@@ -9,7 +9,7 @@ export interface Until {
   readonly atMs: number | null;
 }
 
-export const UNTIL = 'a duration or a future time, such as 2h, 06:00, Monday 06:00 or 2026-12-24 18:00';
+export const UNTIL_HINT = 'a duration or a future time, such as 2h, 06:00, Monday 06:00 or 2026-12-24 18:00';
 
 const DAY_MS = 86_400_000;
 const DAYS = ['sun', 'mon', 'tue', 'wed', 'thu', 'fri', 'sat'];

@@ -18,7 +18,7 @@ interface Versions {
 }
 
 /** Options are specific to their executor, so these fields are merged together if the executors differ. */
-const DOING = ['command', 'executor', 'executor_config'];
+const EXECUTOR_FIELDS = ['command', 'executor', 'executor_config'];
 
 export function differencesOf(versions: Versions): readonly Difference[] {
   const [base, mine, theirs] = [versions.base, versions.mine, versions.theirs].map(normalised) as [
@@ -27,8 +27,13 @@ export function differencesOf(versions: Versions): readonly Difference[] {
     Document,
   ];
   const isOtherExecutor = mine['executor'] !== theirs['executor'];
-  const fields = DOCUMENT_FIELDS.map(({ json }) => json).filter((field) => !(isOtherExecutor && DOING.includes(field)));
-  const groups = [...(isOtherExecutor ? [DOING] : []), ...fields.flatMap((field) => pathsOf(field, [mine, theirs]))];
+  const fields = DOCUMENT_FIELDS.map(({ json }) => json).filter(
+    (field) => !(isOtherExecutor && EXECUTOR_FIELDS.includes(field)),
+  );
+  const groups = [
+    ...(isOtherExecutor ? [EXECUTOR_FIELDS] : []),
+    ...fields.flatMap((field) => pathsOf(field, [mine, theirs])),
+  ];
   return groups.flatMap((paths): readonly Difference[] => {
     const [before, own, other] = [base, mine, theirs].map((document) => pick(document, paths));
     if (isSame(own, other)) return [];

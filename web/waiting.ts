@@ -5,10 +5,10 @@ import { query } from './api.ts';
 import type { Failure } from './api-types.ts';
 import { type Page, useApi } from './data.ts';
 import { useNow } from './time.ts';
-import { WAITS_LONG_MS } from './words.ts';
+import { LONG_WAIT_MS } from './words.ts';
 
 const RUNS_MAX = 500;
-const LOOK_MS = 10_000;
+const CHECK_MS = 10_000;
 
 /** Newest first. */
 export function usePending(): Page<ListedRun> | undefined {
@@ -18,13 +18,13 @@ export function usePending(): Page<ListedRun> | undefined {
 /** Returns each job's oldest long-queued run, except for failing, paused and disabled jobs. */
 export function useWaiting(failures: readonly Failure[]): readonly ListedRun[] {
   const runs = usePending()?.items;
-  const nowMs = useNow(LOOK_MS);
+  const nowMs = useNow(CHECK_MS);
   return useMemo(() => {
     const failing = new Set(failures.filter((failure) => failure.is_lasting).map(({ job }) => job));
     const oldest = new Map<string, ListedRun>();
     // Runs are listed newest first, so the oldest is set last.
     for (const run of runs ?? []) {
-      const isLong = run.waiting_since !== null && nowMs - Date.parse(run.waiting_since) >= WAITS_LONG_MS;
+      const isLong = run.waiting_since !== null && nowMs - Date.parse(run.waiting_since) >= LONG_WAIT_MS;
       const isHeld = run.blocked_by === 'paused' || run.blocked_by === 'disabled';
       if (isLong && !failing.has(run.job) && !isHeld) oldest.set(run.job, run);
     }

@@ -1,6 +1,6 @@
 /** Text formatting helpers. */
 import type { Job, Preview } from '../src/api/rows/job-answers.ts';
-import { clockAndZone, duration } from './time.ts';
+import { duration, formatTimeWithZone } from './time.ts';
 
 /** `1 job`, `3,000 jobs`. */
 export function count(number: number, one: string, many = `${one}s`): string {
@@ -12,21 +12,21 @@ export function times(number: number): string {
   return number === 1 ? 'once' : number === 2 ? 'twice' : `${number} times`;
 }
 
-export function capital(text: string): string {
+export function capitalize(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
 /** Describes a job whose oldest run has been queued unusually long. Returns undefined otherwise. */
-export function waitingWords({ waiting_since: since }: Pick<Job, 'waiting_since'>, nowMs: number): string | undefined {
+export function queuedText({ waiting_since: since }: Pick<Job, 'waiting_since'>, nowMs: number): string | undefined {
   const waitedMs = nowMs - Date.parse(since ?? '');
-  return waitedMs >= WAITS_LONG_MS ? `queued for ${duration(waitedMs)}` : undefined;
+  return waitedMs >= LONG_WAIT_MS ? `queued for ${duration(waitedMs)}` : undefined;
 }
 
-export const WAITS_LONG_MS = 60_000;
+export const LONG_WAIT_MS = 60_000;
 
 /** For example, `until 14:00: database migration`. */
 export function endOfPause({ until, reason }: NonNullable<Job['paused']>, zone: string): string {
-  const end = until === null ? 'until resumed' : `until ${clockAndZone(until, zone)}`;
+  const end = until === null ? 'until resumed' : `until ${formatTimeWithZone(until, zone)}`;
   return reason === '' ? end : `${end}: ${reason}`;
 }
 
@@ -45,8 +45,8 @@ export function pairsOf(map: Readonly<Record<string, string>> | null | undefined
 }
 
 /** Replaces the RFC 3339 timestamps in a server message with local times. */
-export function withClockTimes(text: string, zone: string): string {
-  return text.replace(INSTANTS, (at) => clockAndZone(at, zone, 'second'));
+export function withLocalTimes(text: string, zone: string): string {
+  return text.replace(INSTANTS, (at) => formatTimeWithZone(at, zone, 'second'));
 }
 
 const INSTANTS = /\b\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)/g;

@@ -78,4 +78,4 @@ export interface ActorSpec<Message, Answer = never> {
 }
 
 /** For actors that must not drop messages, such as those within one server. The senders must limit what they send. */
-export const UNREFUSED = { mailboxCapacity: 1_000_000 } as const;
+export const LARGE_MAILBOX = { mailboxCapacity: 1_000_000 } as const;

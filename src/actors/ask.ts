@@ -61,12 +61,12 @@ export class AskTable {
   open(group: AskGroup, target: string, deadlineMs: number, done: Done): PendingAsk | undefined {
     if (this.#pendingCount >= this.capacity) {
       const message = `${target} was not asked: ${this.capacity} asks of this thread are pending; ask less at a time`;
-      this.#handOverLater(done, { type: 'failed', code: 'mailbox-full', message });
+      this.#deliverLater(done, { type: 'failed', code: 'mailbox-full', message });
       return undefined;
     }
     const ask = new PendingAsk(this.#nextId++, target, group, (outcome) => {
       this.#pendingCount--;
-      this.#handOverLater(done, outcome);
+      this.#deliverLater(done, outcome);
     });
     this.#pendingCount++;
     group.set(ask.id, ask);
@@ -88,7 +88,7 @@ export class AskTable {
     }
   }
 
-  #handOverLater(done: Done, outcome: AskOutcome<never>): void {
+  #deliverLater(done: Done, outcome: AskOutcome<never>): void {
     this.#settled.push({ done, outcome });
     this.#wake();
   }

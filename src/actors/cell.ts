@@ -7,7 +7,7 @@ import { Ring } from './ring.ts';
 const MAILBOX_CAPACITY = 10_000;
 
 /** What a cell needs from its system. */
-export interface CellHost extends Surroundings {
+export interface CellHost extends ActorServices {
   readonly thread: string;
   readonly asks: AskTable;
   readonly deadLetters: DeadLetters;
@@ -21,7 +21,7 @@ export interface CellHost extends Surroundings {
 }
 
 /** A mailbox item: the message, its ask if any, and its arrival time. */
-interface Letter {
+interface Envelope {
   readonly message: unknown;
   readonly ask: PendingAsk | undefined;
   readonly stampMs: number;
@@ -34,12 +34,12 @@ export class Cell implements ActorRef<unknown, unknown> {
   /** Whether the cell is in the system's run queue. */
   isQueued = false;
   readonly #host: CellHost;
-  readonly #mailbox = new Ring<Letter>();
+  readonly #mailbox = new Ring<Envelope>();
   readonly #capacity: number;
   /** The actor's timer messages and ask outcomes, which go before the mailbox. Only the actor itself limits them. */
   readonly #ownMessages = new Ring<OwnMessage>();
   readonly #asks: AskGroup = new Map();
-  readonly #context: OwnContext;
+  readonly #context: CellContext;
   readonly #actor: Actor<unknown, unknown>;
   #isStopped = false;
   #isReceiving = false;
@@ -52,7 +52,7 @@ export class Cell implements ActorRef<unknown, unknown> {
     this.#capacity = mailboxCapacity;
     const { clock, random, metrics } = host;
     const log = host.log.with({ actor: this.address });
-    this.#context = new OwnContext(this, { clock, random, log, metrics }, (own) => this.#deliverOwn(own));
+    this.#context = new CellContext(this, { clock, random, log, metrics }, (own) => this.#deliverOwn(own));
     try {
       this.#actor = create(this.#context);
     } catch (error) {
@@ -75,15 +75,15 @@ export class Cell implements ActorRef<unknown, unknown> {
   }
 
   send(message: unknown): void {
-    if (this.#isStopped) return this.#lose(message, 'stopped');
-    if (!this.#take(message)) this.#lose(message, 'mailbox-full');
+    if (this.#isStopped) return this.#deadLetter(message, 'stopped');
+    if (!this.#enqueue(message)) this.#deadLetter(message, 'mailbox-full');
   }
 
   ask(message: unknown, deadlineMs: number, done: (outcome: AskOutcome<never>) => void): void {
     const ask = this.#host.asks.open(this.#asks, this.address, deadlineMs, done);
     if (ask === undefined) return;
     if (this.#isStopped) ask.fail('stopped', `${this.address} has stopped`);
-    else if (!this.#take(message, ask))
+    else if (!this.#enqueue(message, ask))
       ask.fail('mailbox-full', `${this.address} has ${this.#capacity} messages waiting; try again later`);
   }
 
@@ -93,9 +93,9 @@ export class Cell implements ActorRef<unknown, unknown> {
     while (taken < limit && !this.#isStopped) {
       const own = this.#ownMessages.shift();
       if (own?.isCancelled) continue;
-      const letter = own === undefined ? this.#mailbox.shift() : undefined;
+      const envelope = own === undefined ? this.#mailbox.shift() : undefined;
       if (own !== undefined) this.#receive(own.message, ignoreAnswer);
-      else if (letter !== undefined) this.#receive(letter.message, letter.ask?.reply ?? ignoreAnswer);
+      else if (envelope !== undefined) this.#receive(envelope.message, envelope.ask?.reply ?? ignoreAnswer);
       else break;
       taken++;
     }
@@ -110,7 +110,7 @@ export class Cell implements ActorRef<unknown, unknown> {
   }
 
   /** Returns false if the mailbox is full. */
-  #take(message: unknown, ask?: PendingAsk): boolean {
+  #enqueue(message: unknown, ask?: PendingAsk): boolean {
     if (this.#mailbox.size >= this.#capacity) return false;
     this.#mailbox.push({ message, ask, stampMs: this.#host.stampMs() });
     this.#wake();
@@ -139,8 +139,8 @@ export class Cell implements ActorRef<unknown, unknown> {
     } catch (error) {
       this.#context.log.error('an actor threw while stopping', { error: describeError(error) });
     }
-    for (let letter = this.#mailbox.shift(); letter !== undefined; letter = this.#mailbox.shift()) {
-      if (letter.ask === undefined) this.#lose(letter.message, 'stopped');
+    for (let envelope = this.#mailbox.shift(); envelope !== undefined; envelope = this.#mailbox.shift()) {
+      if (envelope.ask === undefined) this.#deadLetter(envelope.message, 'stopped');
     }
     failAll(this.#asks, 'stopped', `${this.address} has stopped`);
   }
@@ -155,7 +155,7 @@ export class Cell implements ActorRef<unknown, unknown> {
     if (!this.isQueued) this.#host.wake(this);
   }
 
-  #lose(message: unknown, reason: 'stopped' | 'mailbox-full'): void {
+  #deadLetter(message: unknown, reason: 'stopped' | 'mailbox-full'): void {
     this.#host.deadLetters.add({ address: this.address, message, reason });
   }
 }
@@ -168,22 +168,22 @@ interface OwnMessage {
   isCancelled: boolean;
 }
 
-export type Surroundings = Pick<ActorContext<unknown>, 'clock' | 'random' | 'log' | 'metrics'>;
+export type ActorServices = Pick<ActorContext<unknown>, 'clock' | 'random' | 'log' | 'metrics'>;
 
 /** An actor's context. Ending it cancels the actor's timers and discards the outcomes of its asks. */
-class OwnContext implements ActorContext<unknown, unknown> {
+class CellContext implements ActorContext<unknown, unknown> {
   readonly self: ActorRef<unknown, unknown>;
-  readonly clock: Surroundings['clock'];
-  readonly random: Surroundings['random'];
-  readonly log: Surroundings['log'];
-  readonly metrics: Surroundings['metrics'];
+  readonly clock: ActorServices['clock'];
+  readonly random: ActorServices['random'];
+  readonly log: ActorServices['log'];
+  readonly metrics: ActorServices['metrics'];
   readonly #deliver: (own: OwnMessage) => void;
   readonly #timers = new Set<Timer>();
-  #isOver = false;
+  #isEnded = false;
 
   constructor(
     self: ActorRef<unknown, unknown>,
-    { clock, random, log, metrics }: Surroundings,
+    { clock, random, log, metrics }: ActorServices,
     deliver: (own: OwnMessage) => void,
   ) {
     this.self = self;
@@ -195,7 +195,7 @@ class OwnContext implements ActorContext<unknown, unknown> {
   }
 
   after(delayMs: number, message: unknown, looseMs = 0): Timer {
-    if (this.#isOver) return { cancel() {} };
+    if (this.#isEnded) return { cancel() {} };
     const own: OwnMessage = { message, isCancelled: false };
     const deliver = () => {
       this.#timers.delete(timer);
@@ -220,12 +220,12 @@ class OwnContext implements ActorContext<unknown, unknown> {
     toMessage: (outcome: AskOutcome<OtherAnswer>) => unknown,
   ): void {
     ref.ask(message, deadlineMs, (outcome) => {
-      if (!this.#isOver) this.#deliver({ message: toMessage(outcome), isCancelled: false });
+      if (!this.#isEnded) this.#deliver({ message: toMessage(outcome), isCancelled: false });
     });
   }
 
   end(): void {
-    this.#isOver = true;
+    this.#isEnded = true;
     for (const timer of this.#timers) timer.cancel();
     this.#timers.clear();
   }

@@ -7,7 +7,7 @@
 import type { MessagePort } from 'node:worker_threads';
 import { expose, type Remote, wrap } from 'comlink';
 import nodeEndpoint from 'comlink/dist/esm/node-adapter.mjs';
-import { CodedError, type ErrorCode, type Fault } from '../base/errors.ts';
+import { CodedError, type ErrorCode, type ValidationError } from '../base/errors.ts';
 import type { Clock } from '../base/time.ts';
 
 export interface ThreadControls<Config> {
@@ -81,7 +81,12 @@ export class ThreadControl<Config> {
 
 type ControlOutcome<Value> =
   | { readonly type: 'ok'; readonly value: Value }
-  | { readonly type: 'failed'; readonly code: ErrorCode; readonly message: string; readonly faults: readonly Fault[] };
+  | {
+      readonly type: 'failed';
+      readonly code: ErrorCode;
+      readonly message: string;
+      readonly faults: readonly ValidationError[];
+    };
 
 interface ControlApi<Config> {
   start(config: Config): Promise<ControlOutcome<void>>;

@@ -1,9 +1,9 @@
 /** Must be a power of two. */
-const FIRST_LENGTH = 16;
+const INITIAL_CAPACITY = 16;
 
 /** A FIFO queue on a growing ring buffer. Its owner must limit its size. */
 export class Ring<Item> {
-  #items: (Item | undefined)[] = new Array<Item | undefined>(FIRST_LENGTH);
+  #items: (Item | undefined)[] = new Array<Item | undefined>(INITIAL_CAPACITY);
   #head = 0;
   #size = 0;
 
@@ -32,7 +32,7 @@ export class Ring<Item> {
   }
 
   clear(): void {
-    this.#items = new Array<Item | undefined>(FIRST_LENGTH);
+    this.#items = new Array<Item | undefined>(INITIAL_CAPACITY);
     this.#head = 0;
     this.#size = 0;
   }

@@ -89,7 +89,7 @@ export class ThreadLink {
   receive({ messages, takenCount }: LinkBatch): void {
     if (this.#endReason !== null) return;
     this.#credit += takenCount;
-    for (const message of messages) this.#take(message);
+    for (const message of messages) this.#handle(message);
     if (this.#takenCount > this.#creditMax / 32) this.#flushLater();
   }
 
@@ -103,8 +103,8 @@ export class ThreadLink {
   }
 
   #send(name: string, message: unknown): void {
-    if (this.#endReason !== null) this.#lose(name, message, 'thread-died');
-    else if (this.#credit === 0) this.#lose(name, message, 'link-full');
+    if (this.#endReason !== null) this.#deadLetter(name, message, 'thread-died');
+    else if (this.#credit === 0) this.#deadLetter(name, message, 'link-full');
     else this.#postCounted({ type: 'send', to: name, message });
   }
 
@@ -116,14 +116,14 @@ export class ThreadLink {
     else ask.fail('mailbox-full', `${this.#creditMax} messages are under way to thread ${this.peer}; try again later`);
   }
 
-  #take(message: LinkMessage): void {
+  #handle(message: LinkMessage): void {
     switch (message.type) {
       case 'send':
         this.#takenCount++;
-        return this.#takeSend(message.to, message.message);
+        return this.#handleSend(message.to, message.message);
       case 'ask':
         this.#takenCount++;
-        return this.#takeAsk(message);
+        return this.#handleAsk(message);
       case 'answer':
         return this.#asks.get(message.id)?.settle(message.outcome as AskOutcome<never>);
       default:
@@ -131,14 +131,14 @@ export class ThreadLink {
     }
   }
 
-  #takeSend(name: string, message: unknown): void {
+  #handleSend(name: string, message: unknown): void {
     const cell = this.#system.findCell(name);
     const address = `${this.#system.thread}/${name}`;
     if (cell !== undefined) cell.send(message);
     else this.#system.deadLetters.add({ address, message, reason: 'stopped' });
   }
 
-  #takeAsk({ to, id, deadlineMs, message }: Extract<LinkMessage, { readonly type: 'ask' }>): void {
+  #handleAsk({ to, id, deadlineMs, message }: Extract<LinkMessage, { readonly type: 'ask' }>): void {
     const answer = (outcome: AskOutcome<never>) => this.#post({ type: 'answer', id, outcome });
     const cell = this.#system.findCell(to);
     if (cell !== undefined) return cell.ask(message, deadlineMs, answer);
@@ -193,12 +193,12 @@ export class ThreadLink {
         return;
       }
       this.#credit++;
-      if (message.type === 'send') this.#lose(message.to, message.message, 'not-cloneable');
+      if (message.type === 'send') this.#deadLetter(message.to, message.message, 'not-cloneable');
       else this.#asks.get(message.id)?.fail('stopped', `the question to ${this.peer}/${message.to} cannot be cloned`);
     }
   }
 
-  #lose(name: string, message: unknown, reason: DeadLetter['reason']): void {
+  #deadLetter(name: string, message: unknown, reason: DeadLetter['reason']): void {
     this.#system.deadLetters.add({ address: `${this.peer}/${name}`, message, reason });
   }
 }

@@ -85,14 +85,14 @@ export class WorkerThread<Config> {
     this.#control = new ThreadControl<Config>({ thread: name, clock: system.clock, port: control });
     this.#worker = worker;
     /** Delivers the thread's last messages, which its exit event may overtake. */
-    const takeRest = (): void => {
+    const drainPort = (): void => {
       for (let left = receiveMessageOnPort(link); left !== undefined; left = receiveMessageOnPort(link)) {
         this.link.receive(left.message as LinkBatch);
       }
     };
     this.#exited = new Promise((resolve) => {
       this.#worker.once('exit', (exitCode) => {
-        takeRest();
+        drainPort();
         this.#ended(this.#error ?? `exit code ${exitCode}`);
         control.close();
         resolve();
@@ -103,7 +103,7 @@ export class WorkerThread<Config> {
     });
     // An actor has failed and the thread is halted, so treat it as ended.
     this.#worker.on('message', (notice: StopProcessNotice) => {
-      takeRest();
+      drainPort();
       this.#ended(new CodedError(notice.code, notice.message), notice.address);
     });
     this.link.listen();

@@ -8,36 +8,36 @@ import type { ApiContext } from './call.ts';
 import { isOpen } from './views-json.ts';
 
 /** Newer executions are not queried: most finish within this time. */
-const YOUNG_MS = 2_000;
+const MIN_AGE_MS = 2_000;
 /** Executions queried per response. */
-const ASKED_MAX = 50;
+const QUERIED_MAX = 50;
 /** An unreachable node must not delay the response. */
-const ANSWER_MS = 500;
+const TIMEOUT_MS = 500;
 
-export type Said = Pick<OutputPart, 'waitsFor' | 'progress'>;
+export type LiveStatus = Pick<OutputPart, 'waitsFor' | 'progress'>;
 
 /** Keyed by execution ID. Executions with nothing to report are omitted. */
-export async function askOpen(
+export async function fetchLiveStatus(
   { backend, clock }: Pick<ApiContext, 'backend' | 'clock'>,
   views: readonly ExecutionView[],
-): Promise<ReadonlyMap<string, Said>> {
-  const said = new Map<string, Said>();
-  const untilMs = clock.now() - YOUNG_MS;
-  const asked = views.filter(({ state, assignedMs }) => isOpen(state) && assignedMs <= untilMs).slice(0, ASKED_MAX);
-  if (asked.length === 0) return said;
-  const answers = asked.map(async ({ id, node }) => {
+): Promise<ReadonlyMap<string, LiveStatus>> {
+  const statuses = new Map<string, LiveStatus>();
+  const untilMs = clock.now() - MIN_AGE_MS;
+  const queried = views.filter(({ state, assignedMs }) => isOpen(state) && assignedMs <= untilMs).slice(0, QUERIED_MAX);
+  if (queried.length === 0) return statuses;
+  const answers = queried.map(async ({ id, node }) => {
     // Read past the end: only the status is needed.
     const wanted = { execution: id, from: Number.MAX_SAFE_INTEGER, bytesMax: 0, waitMs: 0 };
     const { waitsFor, progress } = (await backend.outputPart(node, wanted)) ?? {};
-    const news = { ...(waitsFor && { waitsFor }), ...(progress && { progress }) };
-    if (Object.keys(news).length > 0) said.set(id, news);
+    const status = { ...(waitsFor && { waitsFor }), ...(progress && { progress }) };
+    if (Object.keys(status).length > 0) statuses.set(id, status);
   });
   await new Promise<void>((resolve) => {
-    const timer = clock.after(ANSWER_MS, resolve);
+    const timer = clock.after(TIMEOUT_MS, resolve);
     void Promise.allSettled(answers).then(() => {
       timer.cancel();
       resolve();
     });
   });
-  return new Map(said);
+  return new Map(statuses);
 }

@@ -1,21 +1,21 @@
 /** Handlers for the audit log and the version history of jobs. */
 import { CodedError } from '../base/errors.ts';
-import { callerText, type Signed } from '../jobs/caller.ts';
+import { type Attributed, formatCaller } from '../jobs/caller.ts';
 import { formatDuration } from '../jobs/duration.ts';
 import { writeInstant } from '../jobs/instant.ts';
-import type { Standing } from '../scheduler/state/audit-rows.ts';
+import type { AuditedFields } from '../scheduler/state/audit-rows.ts';
 import type { AuditView } from './backend/list-audit.ts';
 import type { VersionView } from './backend/read-versions.ts';
-import { type Answer, type ApiContext, type Call, clockIn, indexHeader } from './call.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, wallClockIn } from './call.ts';
 import { type ChangeJson, jobChanges, nameOfField, shownFields, writeDocument } from './job-changes.ts';
 import { type JsonOut, shorten, writeJson } from './json-text.ts';
-import { OPERATION_ROWS, OPERATIONS } from './operation-table.ts';
+import { OPERATION_ENTRIES, OPERATIONS } from './operation-table.ts';
 import { unknownJob } from './problem.ts';
 import { putJob } from './put-jobs.ts';
 import { readFields } from './query.ts';
-import { writeAuditPlace } from './query-kinds.ts';
+import { writeAuditCursor } from './query-kinds.ts';
 
-export const AUDIT_CODE = {
+export const AUDIT_HANDLERS = {
   audit: listAudit,
   versions: listVersions,
   version: getVersion,
@@ -24,10 +24,10 @@ export const AUDIT_CODE = {
 
 const LIMIT = 100;
 
-async function listAudit(context: ApiContext, call: Call): Promise<Answer> {
-  const query = readFields(OPERATIONS.audit.query, call.query);
+async function listAudit(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const query = readFields(OPERATIONS.audit.query, request.query);
   const { job, by = '', refused, limit = LIMIT, cursor = null, after = null } = query;
-  const clock = clockIn(context);
+  const clock = wallClockIn(context);
   const operations = query.operation?.split(',').map((name) => name.trim());
   const page = await context.backend.audit({
     sinceMs: query.since?.(clock) ?? null,
@@ -35,25 +35,25 @@ async function listAudit(context: ApiContext, call: Call): Promise<Answer> {
     isWanted: (row, list) =>
       (refused === undefined || (refused === 'true') === (list === 'refusal')) &&
       (operations === undefined || operations.includes(row.operation)) &&
-      (job === undefined || (row.about === job && OF_JOBS.has(row.operation))),
+      (job === undefined || (row.about === job && JOB_OPERATION_NAMES.has(row.operation))),
     by,
     limit,
     cursor,
     after,
   });
-  const next = page.next === null ? null : writeAuditPlace(page.next);
-  const body = { items: page.items.map(writeAudited), next, newest: writeAuditPlace(page.newest) };
+  const next = page.next === null ? null : writeAuditCursor(page.next);
+  const body = { items: page.items.map(writeAuditEntry), next, newest: writeAuditCursor(page.newest) };
   return { status: 200, headers: indexHeader(page.index), body };
 }
 
 /** Operations whose audit entries refer to a job. */
-const OF_JOBS: ReadonlySet<string> = new Set([
-  ...OPERATION_ROWS.flatMap(([name, { http }]) => (http.some((route) => route.includes('/:job')) ? [name] : [])),
+const JOB_OPERATION_NAMES: ReadonlySet<string> = new Set([
+  ...OPERATION_ENTRIES.flatMap(([name, { http }]) => (http.some((route) => route.includes('/:job')) ? [name] : [])),
   'run-stop',
   'note-results',
 ]);
 
-function writeAudited(view: AuditView) {
+function writeAuditEntry(view: AuditView) {
   const { id, atMs, operation, about, run, list, count } = view;
   const changes = changesOf(view);
   return {
@@ -77,8 +77,8 @@ function changesOf({ versions, fields, before, after }: AuditView): readonly Cha
   const names = new Set([...Object.keys(before ?? {}), ...Object.keys(after ?? {})]);
   return [...names].map((name) => ({
     field: NAMES.get(name) ?? name,
-    before: writeStanding(before, name),
-    after: writeStanding(after, name),
+    before: writeAuditValue(before, name),
+    after: writeAuditValue(after, name),
   }));
 }
 
@@ -96,23 +96,24 @@ const NAMES: ReadonlyMap<string, string> = new Map([
   ['pendingRunsMax', 'pending_runs'],
 ]);
 
-function writeStanding(standing: Standing | undefined, name: string): JsonOut {
+function writeAuditValue(standing: AuditedFields | undefined, name: string): JsonOut {
   const value = new Map(Object.entries(standing ?? {})).get(name) ?? null;
   if (typeof value !== 'number' || !name.endsWith('Ms')) return value;
   return name.startsWith('keep') ? formatDuration(value) : writeInstant(value);
 }
 
-async function listVersions(context: ApiContext, call: Call): Promise<Answer> {
-  const { versions, index } = await versionsOf(context, call);
-  const body = versions.map((version, place) => writeVersion(version, versions[place + 1]));
+async function listVersions(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { versions, index } = await versionsOf(context, request);
+  const body = versions.map((version, position) => writeVersion(version, versions[position + 1]));
   return { status: 200, headers: indexHeader(index), body };
 }
 
-async function getVersion(context: ApiContext, call: Call): Promise<Answer> {
-  const { from } = readFields(OPERATIONS.version.query, call.query);
-  const { versions, index } = await versionsOf(context, call);
-  const version = find(versions, call.id, call.name);
-  const other = from === undefined ? versions[versions.indexOf(version) + 1] : find(versions, String(from), call.name);
+async function getVersion(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { from } = readFields(OPERATIONS.version.query, request.query);
+  const { versions, index } = await versionsOf(context, request);
+  const version = find(versions, request.id, request.name);
+  const other =
+    from === undefined ? versions[versions.indexOf(version) + 1] : find(versions, String(from), request.name);
   const body = {
     ...writeVersion(version, other),
     compared_with: other?.index ?? null,
@@ -122,15 +123,15 @@ async function getVersion(context: ApiContext, call: Call): Promise<Answer> {
 }
 
 /** Goes through an ordinary put, so that the old version is validated like any job. */
-async function restoreVersion(context: ApiContext, call: Call): Promise<Answer> {
+async function restoreVersion(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   // The version may have just been written through another server.
   await context.backend.catchUp();
-  const { versions } = await versionsOf(context, call);
-  const { job } = find(versions, call.id, call.name);
-  return putJob(context, { ...call, query: {}, body: Buffer.from(writeJson(writeDocument(job))) });
+  const { versions } = await versionsOf(context, request);
+  const { job } = find(versions, request.id, request.name);
+  return putJob(context, { ...request, query: {}, body: Buffer.from(writeJson(writeDocument(job))) });
 }
 
-async function versionsOf({ backend }: ApiContext, { name }: Call) {
+async function versionsOf({ backend }: ApiContext, { name }: ApiRequest) {
   const found = await backend.versions(name);
   if (found.versions.length === 0) throw unknownJob(name);
   return found;
@@ -161,6 +162,6 @@ function writeVersion(version: VersionView, other: VersionView | undefined) {
   };
 }
 
-function writeBy({ by }: Signed): string | null {
-  return by === undefined ? null : callerText(by);
+function writeBy({ by }: Attributed): string | null {
+  return by === undefined ? null : formatCaller(by);
 }

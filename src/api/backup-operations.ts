@@ -11,26 +11,27 @@ import type { WrittenRow } from '../scheduler/state/feature-level.ts';
 import { isKnownKind } from '../scheduler/state/restore-rows.ts';
 import type { RestoredRow, RestoreStep } from '../scheduler/state/restored.ts';
 import { readRow } from '../scheduler/state/row-bytes.ts';
-import { type Answer, type ApiContext, type Call, warningHeader } from './call.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from './call.ts';
 import { checkJson, parseBody } from './json-text.ts';
 import { OPERATIONS } from './operation-table.ts';
-import { fault, readFields } from './query.ts';
-import { done, note, submit } from './submit.ts';
+import { invalidField, readFields } from './query.ts';
+import { expectResult, submit, writeAuditNote } from './submit.ts';
 
-export const BACKUPS = { backup: getBackup, restore: takeStep };
+export const BACKUP_HANDLERS = { backup: getBackup, restore: applyRestoreStep };
 
-const MAYBE_OLD = 'no leader could confirm that this server is up to date: the backup may lack recent changes';
+const STALE_WARNING = 'no leader could confirm that this server is up to date: the backup may lack recent changes';
 
-async function getBackup(context: ApiContext, call: Call): Promise<Answer> {
-  const { jobs_only: jobsOnly, outputs } = readFields(OPERATIONS.backup.query, call.query);
+async function getBackup(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { jobs_only: jobsOnly, outputs } = readFields(OPERATIONS.backup.query, request.query);
   const { backend, clock } = context;
   // Continue without a leader: a cluster that has lost quorum needs a backup most.
   const isNewest = await backend.catchUp().then(
     () => true,
     () => false,
   );
-  const isNoted = isNewest && (await note(context, call, { operation: 'backup', about: '' })) === undefined;
-  const warnings = isNoted ? [] : [MAYBE_OLD];
+  const isAudited =
+    isNewest && (await writeAuditNote(context, request, { operation: 'backup', about: '' })) === undefined;
+  const warnings = isAudited ? [] : [STALE_WARNING];
   const items = await backend.backup({ isJobsOnly: jobsOnly === 'true', hasOutputs: outputs === 'true' });
   const name = backupName(backend.facts().cluster, clock.now());
   return {
@@ -46,10 +47,10 @@ async function getBackup(context: ApiContext, call: Call): Promise<Answer> {
   };
 }
 
-async function takeStep(context: ApiContext, call: Call): Promise<Answer> {
-  const step = readStep(parseBody(call.body));
-  const result = await submit(context, call, { type: 'restore', ...step }, { body: sha256Hex(call.body) });
-  const { after, rows, isDone } = done(result, 'restore').progress;
+async function applyRestoreStep(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const step = readStep(parseBody(request.body));
+  const result = await submit(context, request, { type: 'restore', ...step }, { body: sha256Hex(request.body) });
+  const { after, rows, isDone } = expectResult(result, 'restore').progress;
   return { status: 200, headers: {}, body: { after, rows, done: isDone } };
 }
 
@@ -57,11 +58,12 @@ function readStep(value: Json): RestoreStep {
   const fields = isJsonMap(value) ? value : {};
   const { backup, step, level, version, rows } = fields as Readonly<Record<string, Json | undefined>>;
   if (typeof backup !== 'string' || backup === '' || backup.length > NAME_MAX)
-    throw fault('backup', backup, `the checksum of the file, at most ${NAME_MAX} characters`, 'is missing');
+    throw invalidField('backup', backup, `the checksum of the file, at most ${NAME_MAX} characters`, 'is missing');
   if (step === 'end') return { backup, step };
   if (step === 'rows') return { backup, step, rows: readRows(rows) };
-  if (step !== 'begin') throw fault('step', step, 'begin, rows or end', 'is not a restore step');
-  if (typeof level !== 'number') throw fault('level', level, 'the feature level of the backup', 'is not a number');
+  if (step !== 'begin') throw invalidField('step', step, 'begin, rows or end', 'is not a restore step');
+  if (typeof level !== 'number')
+    throw invalidField('level', level, 'the feature level of the backup', 'is not a number');
   return { backup, step, level, version: typeof version === 'string' ? version.slice(0, NAME_MAX) : '' };
 }
 
@@ -70,11 +72,11 @@ const NAME_MAX = 128;
 /** An unknown row would halt every server, so it must never reach the Raft log. */
 function readRows(rows: Json | undefined): readonly RestoredRow[] {
   const allowed = 'backup rows, in key order';
-  if (!Array.isArray(rows)) throw fault('rows', rows, allowed, 'is not a list');
-  return rows.map((row, place) => {
+  if (!Array.isArray(rows)) throw invalidField('rows', rows, allowed, 'is not a list');
+  return rows.map((row, index) => {
     const [key, written] = Array.isArray(row) ? row : [];
     if (typeof key === 'string' && isRow(written)) return [key, written];
-    throw fault(`rows[${place}]`, row, allowed, 'is not a row that this server supports');
+    throw invalidField(`rows[${index}]`, row, allowed, 'is not a row that this server supports');
   });
 }
 

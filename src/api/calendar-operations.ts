@@ -1,20 +1,20 @@
 /** Handlers for calendars, which list the days and hours when jobs that use them do not run. */
-import { CodedError, type Fault, noSuch } from '../base/errors.ts';
-import { CALENDAR_BYTES_MAX, CLOSURE, CLOSURES_MAX, readCalendar } from '../jobs/calendar.ts';
-import { callerText } from '../jobs/caller.ts';
+import { CodedError, noSuch, type ValidationError } from '../base/errors.ts';
+import { CALENDAR_BYTES_MAX, CLOSURE_SYNTAX, CLOSURES_MAX, readCalendar } from '../jobs/calendar.ts';
+import { formatCaller } from '../jobs/caller.ts';
 import { writeInstant } from '../jobs/instant.ts';
-import { RECORD_NAME, RECORD_NAME_PATTERN } from '../jobs/letters.ts';
+import { RECORD_NAME_PATTERN, RECORD_NAME_SYNTAX } from '../jobs/letters.ts';
 import type { RecordRow } from '../scheduler/state/record-rows.ts';
-import type { Answer, ApiContext, Call } from './call.ts';
+import type { ApiContext, ApiRequest, ApiResponse } from './call.ts';
 import { parseJson, shorten } from './json-text.ts';
 import { invalid } from './problem.ts';
 import { readJobsQuery } from './query.ts';
 import type { CalendarAnswer } from './rows/calendar-answers.ts';
-import { done, submit } from './submit.ts';
+import { expectResult, submit } from './submit.ts';
 
-export const CALENDARS = {
-  calendars: async ({ backend }: ApiContext) => answer((await backend.calendars()).map(writeCalendar)),
-  calendar: async ({ backend }: ApiContext, { name }: Call) => answer(writeCalendar(await find(backend, name))),
+export const CALENDAR_HANDLERS = {
+  calendars: async ({ backend }: ApiContext) => ok((await backend.calendars()).map(writeCalendar)),
+  calendar: async ({ backend }: ApiContext, { name }: ApiRequest) => ok(writeCalendar(await find(backend, name))),
   'calendar-put': putCalendar,
   'calendar-delete': deleteCalendar,
 };
@@ -22,31 +22,34 @@ export const CALENDARS = {
 const NAME = new RegExp(`^${RECORD_NAME_PATTERN}$`);
 const NAMES_MAX = 5;
 
-async function putCalendar(context: ApiContext, call: Call): Promise<Answer> {
-  const { name } = call;
-  const closed = readClosed(call);
+async function putCalendar(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { name } = request;
+  const closed = readClosed(request);
   const intent = { type: 'set-record', kind: 'calendar', name, value: { closed } } as const;
-  done(await submit(context, call, intent, { body: JSON.stringify(closed) }), 'record');
-  return answer(writeCalendar(await find(context.backend, name)));
+  expectResult(await submit(context, request, intent, { body: JSON.stringify(closed) }), 'record');
+  return ok(writeCalendar(await find(context.backend, name)));
 }
 
 /** Refuses while jobs use the calendar: they would start running on closed days. */
-async function deleteCalendar(context: ApiContext, call: Call): Promise<Answer> {
+async function deleteCalendar(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend } = context;
   // Such a job may have just been saved through another server.
   await backend.catchUp();
-  const found = await find(backend, call.name);
+  const found = await find(backend, request.name);
   const { filter } = readJobsQuery({}, context.clock.now());
-  const { items } = await backend.jobs({ ...filter, end: NAMES_MAX, calendar: call.name });
+  const { items } = await backend.jobs({ ...filter, end: NAMES_MAX, calendar: request.name });
   if (items.length > 0) {
     const names = items.map(({ job }) => job.name).join(', ');
-    throw new CodedError('conflict', `jobs name calendar '${call.name}', such as ${names}: change these first`);
+    throw new CodedError('conflict', `jobs name calendar '${request.name}', such as ${names}: change these first`);
   }
-  done(await submit(context, call, { type: 'set-record', kind: 'calendar', name: call.name, value: null }), 'record');
-  return answer(writeCalendar(found));
+  expectResult(
+    await submit(context, request, { type: 'set-record', kind: 'calendar', name: request.name, value: null }),
+    'record',
+  );
+  return ok(writeCalendar(found));
 }
 
-function answer(body: Answer['body']): Answer {
+function ok(body: ApiResponse['body']): ApiResponse {
   return { status: 200, headers: {}, body };
 }
 
@@ -57,15 +60,20 @@ async function find(backend: ApiContext['backend'], name: string): Promise<Recor
 }
 
 /** Accepts a list, or a string with one closure per line. */
-function readClosed({ name, body }: Call): readonly string[] {
+function readClosed({ name, body }: ApiRequest): readonly string[] {
   const sent = Object(body.byteLength === 0 ? {} : parseJson(body)) as { readonly closed?: unknown };
   const given = typeof sent.closed === 'string' ? sent.closed.split('\n') : sent.closed;
   const isList = Array.isArray(given) && given.every((one) => typeof one === 'string');
   const closed = isList ? given.map((text: string) => text.trim()).filter((text) => text !== '') : [];
-  const faults: Fault[] = [];
-  const most = `a list of at most ${CLOSURES_MAX} strings, ${CALENDAR_BYTES_MAX} bytes in total, ${CLOSURE}`;
+  const faults: ValidationError[] = [];
+  const most = `a list of at most ${CLOSURES_MAX} strings, ${CALENDAR_BYTES_MAX} bytes in total, ${CLOSURE_SYNTAX}`;
   if (!NAME.test(name))
-    faults.push({ field: 'name', value: shorten(name, 80), allowed: RECORD_NAME, message: 'is not a valid name' });
+    faults.push({
+      field: 'name',
+      value: shorten(name, 80),
+      allowed: RECORD_NAME_SYNTAX,
+      message: 'is not a valid name',
+    });
   if (!isList)
     faults.push({ field: 'closed', value: null, allowed: most, message: 'is missing or not a list of strings' });
   else if (closed.length > CLOSURES_MAX || Buffer.byteLength(closed.join()) > CALENDAR_BYTES_MAX)
@@ -81,6 +89,6 @@ function writeCalendar({ name, value, createdMs, modifiedMs, by }: RecordRow<'ca
     closed: value.closed,
     created_at: writeInstant(createdMs),
     modified_at: writeInstant(modifiedMs),
-    ...(by === undefined ? {} : { by: callerText(by) }),
+    ...(by === undefined ? {} : { by: formatCaller(by) }),
   };
 }

@@ -13,23 +13,23 @@ import type { ExecutorKind } from '../jobs/options/executor-kind.ts';
 import type { Role } from '../jobs/role.ts';
 import type { WorkProgress } from '../jobs/work-progress.ts';
 import { UTC, type Zones } from '../jobs/zone.ts';
-import type { WantedJob } from '../scheduler/state/intent.ts';
+import type { DesiredJob } from '../scheduler/state/intent.ts';
 import type { JobView } from '../scheduler/state/views.ts';
 import type { Changes } from '../scheduler/storage/changes.ts';
-import type { Refusal } from './access/audit-refusals.ts';
-import type { Lock, Rights } from './access/identify.ts';
-import type { Tokens } from './access/tokens.ts';
+import type { Denial } from './access/audit-refusals.ts';
+import type { AuthPolicy, CallerPermissions } from './access/identify.ts';
+import type { TokenCache } from './access/tokens.ts';
 import type { Backend } from './backend/backend.ts';
 import type { JsonOut } from './json-text.ts';
 import type { Gap, OutputPiece } from './output-text.ts';
 import type { Tested } from './rows/message-answers.ts';
-import type { OperationRow } from './rows/row.ts';
+import type { OperationDefinition } from './rows/row.ts';
 import type { writeRun } from './views-json.ts';
 
 /** An operation definition with its name and handler. */
-export interface Operation extends OperationRow {
+export interface Operation extends OperationDefinition {
   readonly name: string;
-  readonly run: (context: ApiContext, call: Call) => Promise<Answer>;
+  readonly run: (context: ApiContext, call: ApiRequest) => Promise<ApiResponse>;
 }
 
 /** The dependencies of the handlers, shared by all transports of a node. */
@@ -45,14 +45,14 @@ export interface ApiContext {
   readonly programs?: ReadonlyMap<string, ExecutorKind>;
   readonly log: Log;
   readonly metrics: Metrics;
-  readonly messages: MessagePort;
+  readonly messages: NotificationPort;
   /** The worker registry, or null if this server has none. */
   readonly workers: WorkerPort | null;
   readonly access: Access;
   /** Called whenever a request with a known token is denied. */
-  readonly refused: (refusal: Refusal) => void;
+  readonly refused: (refusal: Denial) => void;
   /** Throws `forbidden` if the job to be saved is outside the token's scope. Absent for unscoped tokens. */
-  readonly mayPut?: (wanted: WantedJob) => Promise<unknown>;
+  readonly mayPut?: (wanted: DesiredJob) => Promise<unknown>;
   /**
    * Aborts a wait with `unauthorized` when the caller's token is revoked or expires. Absent if it cannot be revoked.
    */
@@ -71,15 +71,15 @@ export interface ApiContext {
 
 /** This server's authentication settings. */
 export interface Access {
-  readonly tokens: Tokens;
+  readonly tokens: TokenCache;
   /** Returns the current token from `--api-token-file`. Null if there is no file, which leaves HTTP open. */
   readonly apiToken: (() => string) | null;
   /** The role of NATS requests without a token; null denies them. */
   readonly natsRole: Role | null;
 }
 
-export function lockOf({ tokens, apiToken, natsRole }: Access, door: Door): Lock {
-  return { tokens, apiToken, openTo: door === 'nats' ? natsRole : apiToken === null ? 'admin' : null };
+export function authPolicyOf({ tokens, apiToken, natsRole }: Access, transport: ApiTransport): AuthPolicy {
+  return { tokens, apiToken, openTo: transport === 'nats' ? natsRole : apiToken === null ? 'admin' : null };
 }
 
 /** `warnings` are returned to callers who set a secret. */
@@ -94,7 +94,7 @@ export interface WorkerPort {
 }
 
 /** This server's notification dispatcher. */
-export interface MessagePort {
+export interface NotificationPort {
   /** Sends a test notification to the job's channels, or to all channels if `job` is null. */
   readonly test: (job: JobView | null) => Promise<readonly Tested[]>;
   /** Channel names that `notify` accepts in addition to email addresses. */
@@ -102,10 +102,10 @@ export interface MessagePort {
   readonly hasMail: () => boolean;
 }
 
-export const WAITING_MAX = 10_000;
-export const LISTENING_MAX = 1_000;
+export const WAITING_REQUESTS_MAX = 10_000;
+export const CHANGE_STREAMS_MAX = 1_000;
 
-export type Door = 'http' | 'nats';
+export type ApiTransport = 'http' | 'nats';
 
 export interface HookHeaders {
   /** The plain secret, as GitLab sends it, or a bearer token. */
@@ -117,7 +117,7 @@ export interface HookHeaders {
 }
 
 /** A request as parsed by a transport. */
-export interface Call {
+export interface ApiRequest {
   readonly query: Query;
   readonly body: Uint8Array;
   /** Name of the job or other resource; '' if none. */
@@ -127,7 +127,7 @@ export interface Call {
   readonly requestId?: string | undefined;
   readonly by?: Caller;
   /** If absent, `perform` authenticates the request from `authorization`. */
-  readonly rights?: Rights;
+  readonly rights?: CallerPermissions;
   readonly authorization?: string | undefined;
   /** The raw `If-Match` and `If-None-Match` headers, on either transport. */
   readonly ifMatch?: string | undefined;
@@ -143,18 +143,18 @@ export interface Call {
 }
 
 /** The wall clock for reading local times such as `03:00`. Defaults to the cluster's time zone. */
-export function clockIn({ backend, clock, zones }: ApiContext, zone = backend.facts().defaultZone): WallClock {
+export function wallClockIn({ backend, clock, zones }: ApiContext, zone = backend.facts().defaultZone): WallClock {
   return { nowMs: clock.now(), zone: zones.table(zone) ?? UTC };
 }
 
 /** The wall clock in the job's time zone, or in the cluster's if there is no such job. */
-export async function clockOf(context: ApiContext, job: unknown): Promise<WallClock> {
+export async function jobWallClock(context: ApiContext, job: unknown): Promise<WallClock> {
   const found = typeof job === 'string' && job !== '' ? await context.backend.job(job) : undefined;
-  return clockIn(context, found?.job.zone);
+  return wallClockIn(context, found?.job.zone);
 }
 
 /** Throws `conflict` unless the cluster has reached the feature level. */
-export async function mustBeKnownToAll({ backend }: ApiContext, what: string, level: number): Promise<void> {
+export async function requireFeatureLevel({ backend }: ApiContext, what: string, level: number): Promise<void> {
   // The level never decreases, so the cached value is safe.
   if (backend.facts().level >= level) return;
   const isKnown = async () => (await backend.servers()).level.featureLevel >= level;
@@ -173,14 +173,14 @@ export function isPresent(query: Query, name: string): boolean {
   return value !== undefined && value !== null && value !== false;
 }
 
-export interface Answer {
+export interface ApiResponse {
   /** HTTP status. Over NATS, 400 and above become a service error with that code. */
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: JsonOut;
   readonly isProblem?: boolean;
   /** Replaces the body with an event stream, pulled at the client's pace. */
-  readonly events?: AsyncGenerator<AnswerEvent>;
+  readonly events?: AsyncGenerator<StreamEvent>;
   /** Replaces the body with a streamed file. */
   readonly file?: AsyncGenerator<Uint8Array>;
   /** The stream ends only when the client disconnects. */
@@ -192,7 +192,7 @@ export interface Answer {
 }
 
 /** `id` is the cursor for resuming after the event. Null is a heartbeat. */
-export type AnswerEvent = {
+export type StreamEvent = {
   readonly id: string;
   readonly event: LogEvent | ChangeEvent;
 } | null;
@@ -207,7 +207,7 @@ export function warningHeader(warnings: readonly string[]): Record<string, strin
 }
 
 /** Appends to the response's existing warnings. */
-export function withWarnings(answer: Answer, warnings: readonly string[]): Answer {
+export function withWarnings(answer: ApiResponse, warnings: readonly string[]): ApiResponse {
   if (warnings.length === 0) return answer;
   const known = answer.headers['Carillon-Warning'];
   const all = known === undefined ? warnings : [known, ...warnings];
@@ -216,7 +216,7 @@ export function withWarnings(answer: Answer, warnings: readonly string[]): Answe
 
 export type ChangeEvent = { readonly type: 'change' } & Changes;
 
-type OfAttempt = {
+type AttemptRef = {
   readonly execution: string;
   readonly node_name: string;
   readonly attempt: number;
@@ -226,10 +226,10 @@ type OfAttempt = {
 export type LogEvent =
   /** The first and last events, with the run's state at that time. */
   | { readonly type: 'run' | 'end'; readonly run: ReturnType<typeof writeRun> }
-  | (OfAttempt & OutputPiece)
+  | (AttemptRef & OutputPiece)
   /** Bytes missing from `offset` on: they were not retained, or exist only on an unreachable node. */
-  | (OfAttempt & Gap)
-  | (OfAttempt & {
+  | (AttemptRef & Gap)
+  | (AttemptRef & {
       readonly type: 'execution-ended';
       readonly outcome: string;
       readonly reason: string;
@@ -237,7 +237,7 @@ export type LogEvent =
       readonly signal: string | null;
       readonly result: JsonOut;
     })
-  | (OfAttempt & WorkProgress & { readonly type: 'progress' });
+  | (AttemptRef & WorkProgress & { readonly type: 'progress' });
 
 /** Runs `wait`, enforcing the limit on waiting requests across all transports. */
 export async function whileWaiting<Value>(context: ApiContext, wait: () => Promise<Value>): Promise<Value> {

@@ -4,51 +4,58 @@ import { CodedError } from '../base/errors.ts';
 import { formatDuration } from '../jobs/duration.ts';
 import { writeRate } from '../jobs/rate.ts';
 import type { LimitChange, SharedLimit } from '../jobs/shared-limit.ts';
-import { ZONE, zoneMistake } from '../jobs/zone-names.ts';
+import { ZONE_SYNTAX, zoneError } from '../jobs/zone-names.ts';
 import { type ClusterSettings, DEFAULT_KEEP_AUDIT_MS } from '../scheduler/state/settings.ts';
 import { whyNoLeader } from './backend/disk-facts.ts';
-import { type Answer, type ApiContext, type Call, indexHeader, mustBeKnownToAll, pageHeaders } from './call.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  indexHeader,
+  pageHeaders,
+  requireFeatureLevel,
+} from './call.ts';
 import { checkText, warningsOf } from './health-checks.ts';
 import type { JsonOut } from './json-text.ts';
 import { OPERATIONS } from './operation-table.ts';
 import { problem } from './problem.ts';
-import { fault, readFields, readLimitChange } from './query.ts';
+import { invalidField, readFields, readLimitChange } from './query.ts';
 import { tailOf } from './read-output.ts';
-import { done, submit } from './submit.ts';
+import { expectResult, submit } from './submit.ts';
 import { writeExecution, writeLeader, writeMember } from './views-json.ts';
 
 const FIELDS = OPERATIONS['settings-set'].query;
 
-export const CLUSTER_SETTINGS = {
+export const CLUSTER_HANDLERS = {
   members: listMembers,
   leader: getLeader,
   isleader: getIsLeader,
   health: getHealth,
-  'node-drain': (context: ApiContext, call: Call) => setDrained(context, call, 'drain-node'),
-  'node-undrain': (context: ApiContext, call: Call) => setDrained(context, call, 'undrain-node'),
+  'node-drain': (context: ApiContext, request: ApiRequest) => setDrained(context, request, 'drain-node'),
+  'node-undrain': (context: ApiContext, request: ApiRequest) => setDrained(context, request, 'undrain-node'),
   limits: listLimits,
-  'limit-set': (context: ApiContext, call: Call) => setLimit(context, call, readLimitChange(call.query)),
-  'limit-delete': (context: ApiContext, call: Call) => setLimit(context, call, { units: null }),
+  'limit-set': (context: ApiContext, request: ApiRequest) => setLimit(context, request, readLimitChange(request.query)),
+  'limit-delete': (context: ApiContext, request: ApiRequest) => setLimit(context, request, { units: null }),
   settings: getSettings,
   'settings-set': setSettings,
 };
 
-async function getSettings(context: ApiContext, _call: Call): Promise<Answer> {
-  return answerOf(context, await context.backend.settings());
+async function getSettings(context: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
+  return settingsResponse(context, await context.backend.settings());
 }
 
 /** Omitted settings are left unchanged. */
-async function setSettings(context: ApiContext, call: Call): Promise<Answer> {
-  const given = readFields(FIELDS, call.query);
+async function setSettings(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const given = readFields(FIELDS, request.query);
   const {
     default_zone: defaultZone,
     default_targets: defaultTargets,
     keep_fires: keepFiresMs,
     keep_audit: keepAuditMs,
   } = given;
-  if (keepAuditMs !== undefined) await mustBeKnownToAll(context, 'keep_audit', 8);
-  const mistake = defaultZone === undefined ? undefined : zoneMistake(context.zones, defaultZone);
-  if (mistake !== undefined) throw fault('default_zone', defaultZone, ZONE, mistake);
+  if (keepAuditMs !== undefined) await requireFeatureLevel(context, 'keep_audit', 8);
+  const zoneProblem = defaultZone === undefined ? undefined : zoneError(context.zones, defaultZone);
+  if (zoneProblem !== undefined) throw invalidField('default_zone', defaultZone, ZONE_SYNTAX, zoneProblem);
   const settings = {
     ...(defaultZone === undefined ? {} : { defaultZone }),
     ...(defaultTargets === undefined ? {} : { defaultTargets }),
@@ -56,12 +63,12 @@ async function setSettings(context: ApiContext, call: Call): Promise<Answer> {
     ...(keepAuditMs === undefined ? {} : { keepAuditMs }),
   };
   if (Object.keys(settings).length === 0)
-    throw fault('settings', null, `one or more of ${Object.keys(FIELDS).join(', ')}`, 'are missing');
-  const result = await submit(context, call, { type: 'set-settings', settings }, { body: JSON.stringify(settings) });
-  return answerOf(context, done(result, 'settings').settings);
+    throw invalidField('settings', null, `one or more of ${Object.keys(FIELDS).join(', ')}`, 'are missing');
+  const result = await submit(context, request, { type: 'set-settings', settings }, { body: JSON.stringify(settings) });
+  return settingsResponse(context, expectResult(result, 'settings').settings);
 }
 
-function answerOf({ backend }: ApiContext, settings: ClusterSettings): Answer {
+function settingsResponse({ backend }: ApiContext, settings: ClusterSettings): ApiResponse {
   const { defaultZone, defaultTargets, keepFiresMs, keepAuditMs = DEFAULT_KEEP_AUDIT_MS } = settings;
   const { cluster } = backend.facts();
   const body: JsonOut = {
@@ -74,12 +81,12 @@ function answerOf({ backend }: ApiContext, settings: ClusterSettings): Answer {
   return { status: 200, headers: {}, body };
 }
 
-async function listMembers(context: ApiContext, _call: Call): Promise<Answer> {
+async function listMembers(context: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
   const page = await context.backend.members();
   return { status: 200, headers: pageHeaders(page), body: page.items.map(writeMember) };
 }
 
-async function getLeader(context: ApiContext, _call: Call): Promise<Answer> {
+async function getLeader(context: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
   const page = await context.backend.members();
   const leader = page.items.find((view) => view.isLeader);
   if (leader === undefined) {
@@ -89,13 +96,13 @@ async function getLeader(context: ApiContext, _call: Call): Promise<Answer> {
   return { status: 200, headers: indexHeader(page.index), body: writeLeader(leader) };
 }
 
-async function getIsLeader(context: ApiContext, _call: Call): Promise<Answer> {
+async function getIsLeader(context: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
   const { isLeader } = await context.backend.health();
   const body = isLeader ? 'I am a leader' : 'I am a follower';
   return { status: isLeader ? 200 : 404, headers: {}, body };
 }
 
-async function getHealth(context: ApiContext, _call: Call): Promise<Answer> {
+async function getHealth(context: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
   const health = await context.backend.health();
   const issues = health.checks.filter((check) => !check.isOk).map(checkText);
   const warnings = warningsOf(health.checks);
@@ -115,10 +122,14 @@ async function getHealth(context: ApiContext, _call: Call): Promise<Answer> {
 }
 
 /** Returns the member with its running executions. */
-async function setDrained(context: ApiContext, call: Call, type: 'drain-node' | 'undrain-node'): Promise<Answer> {
+async function setDrained(
+  context: ApiContext,
+  request: ApiRequest,
+  type: 'drain-node' | 'undrain-node',
+): Promise<ApiResponse> {
   const { backend } = context;
-  if (call.name === '') throw new CodedError('invalid', 'name is missing: specify a node, as listed by members');
-  const { node, name } = done(await submit(context, call, { type, name: call.name }), 'node');
+  if (request.name === '') throw new CodedError('invalid', 'name is missing: specify a node, as listed by members');
+  const { node, name } = expectResult(await submit(context, request, { type, name: request.name }), 'node');
   const [members, busy] = await Promise.all([backend.members(), backend.busy()]);
   const member = members.items.find((view) => view.node === node);
   if (member === undefined) throw new CodedError('not-found', `node '${name}' was removed concurrently`);
@@ -127,26 +138,30 @@ async function setDrained(context: ApiContext, call: Call, type: 'drain-node' | 
   return { status: 200, headers: {}, body };
 }
 
-async function listLimits({ backend }: ApiContext, _call: Call): Promise<Answer> {
+async function listLimits({ backend }: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
   const { limits, index } = await backend.limits();
-  return answerLimits(limits, indexHeader(index));
+  return limitsResponse(limits, indexHeader(index));
 }
 
-async function setLimit(context: ApiContext, call: Call, change: Omit<LimitChange, 'name'>): Promise<Answer> {
+async function setLimit(
+  context: ApiContext,
+  request: ApiRequest,
+  change: Omit<LimitChange, 'name'>,
+): Promise<ApiResponse> {
   const { units, rate } = change;
-  if (rate !== undefined || units === undefined) await mustBeKnownToAll(context, "'rate'", 9);
-  const intent = { type: 'set-limit', name: call.name, ...change } as const;
+  if (rate !== undefined || units === undefined) await requireFeatureLevel(context, "'rate'", 9);
+  const intent = { type: 'set-limit', name: request.name, ...change } as const;
   // Without a rate, the hash input stays as in older builds.
   const body = JSON.stringify(rate === undefined ? units : [units, rate]);
-  const { limits } = done(await submit(context, call, intent, { body }), 'limits');
-  return answerLimits(limits);
+  const { limits } = expectResult(await submit(context, request, intent, { body }), 'limits');
+  return limitsResponse(limits);
 }
 
 function writeLimit({ name, units, used, rate }: SharedLimit) {
   return { name, units, used, ...(rate === undefined ? {} : { rate: writeRate(rate) }) };
 }
 
-function answerLimits(limits: readonly SharedLimit[], headers: Answer['headers'] = {}): Answer {
+function limitsResponse(limits: readonly SharedLimit[], headers: ApiResponse['headers'] = {}): ApiResponse {
   const sorted = limits.toSorted((left, right) => (left.name < right.name ? -1 : 1));
   return { status: 200, headers, body: sorted.map(writeLimit) };
 }

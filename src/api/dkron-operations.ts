@@ -1,23 +1,23 @@
 /** Handlers for Dkron compatibility: job import, result counters, daily statistics and server shutdown. */
-import { CodedError, type Fault } from '../base/errors.ts';
+import { CodedError, type ValidationError } from '../base/errors.ts';
 import { choice, count, time } from '../jobs/field-kinds.ts';
 import { writeInstant } from '../jobs/instant.ts';
 import type { Json } from '../jobs/job.ts';
-import { parentsFirst } from '../jobs/parents-first.ts';
-import type { EarlierResults } from '../scheduler/state/intent.ts';
-import { type Answer, type ApiContext, type Call, warningHeader } from './call.ts';
+import { sortParentsFirst } from '../jobs/parents-first.ts';
+import type { ImportedResults } from '../scheduler/state/intent.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from './call.ts';
 import { isPlainJob, writeJob } from './job-json.ts';
 import { checkJson, parseBody, shorten } from './json-text.ts';
 import { OPERATIONS } from './operation-table.ts';
-import { FAULTS_MAX, invalid, problem } from './problem.ts';
+import { invalid, problem, VALIDATION_ERRORS_MAX } from './problem.ts';
 import { putList } from './put-list.ts';
 import { readFields } from './query.ts';
-import { done, requestIdOf, submit } from './submit.ts';
+import { expectResult, requestIdOf, submit } from './submit.ts';
 import { unknownFieldWarnings, withFieldNames } from './unknown-fields.ts';
 
-export const DKRON = {
+export const DKRON_HANDLERS = {
   'restore-jobs': restoreJobs,
-  'note-results': noteResults,
+  'note-results': importResults,
   'delete-executions': deleteExecutions,
   stats: readStats,
   leave,
@@ -26,29 +26,29 @@ export const DKRON = {
 type Document = Readonly<Record<string, Json>>;
 
 /** Jobs per batch of an import. */
-const JOBS_AT_ONCE = 100;
+const IMPORT_BATCH_SIZE = 100;
 
-async function restoreJobs(context: ApiContext, call: Call): Promise<Answer> {
-  const file = fileInForm(call.body, 'file');
+async function restoreJobs(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const file = fileInForm(request.body, 'file');
   if (file === undefined)
     throw new CodedError('invalid', 'the form has no field named file: send it with curl -F file=@jobs.json');
-  const jobs = parentsFirst(readDocuments(parseBody(file))).map((document) => ({
+  const jobs = sortParentsFirst(readDocuments(parseBody(file))).map((document) => ({
     document,
-    earlier: readEarlier(document),
+    earlier: readImportedResults(document),
   }));
-  const requestId = shorten(requestIdOf(context, call), 200);
+  const requestId = shorten(requestIdOf(context, request), 200);
   const results: string[] = [];
-  for (let start = 0; start < jobs.length; start += JOBS_AT_ONCE) {
-    const some = jobs.slice(start, start + JOBS_AT_ONCE);
+  for (let start = 0; start < jobs.length; start += IMPORT_BATCH_SIZE) {
+    const some = jobs.slice(start, start + IMPORT_BATCH_SIZE);
     const body = Buffer.from(JSON.stringify(some.map(({ document }) => document)));
-    const list = await putList(context, { ...call, requestId: `${requestId} ${start}`, body });
+    const list = await putList(context, { ...request, requestId: `${requestId} ${start}`, body });
     const outcomes = list.body as readonly { readonly problem?: { readonly detail: string } }[];
     const reasons = outcomes.map(({ problem }) => problem?.detail);
-    const earlier = some.flatMap((job, place) =>
-      reasons[place] === undefined && hasRun(job.earlier) ? [job.earlier] : [],
+    const earlier = some.flatMap((job, index) =>
+      reasons[index] === undefined && hasRun(job.earlier) ? [job.earlier] : [],
     );
-    await submitResults(context, { ...call, requestId: `${requestId} ${start} results` }, earlier);
-    results.push(...some.map(({ earlier: { name } }, place) => outcomeText(name, reasons[place])));
+    await submitResults(context, { ...request, requestId: `${requestId} ${start} results` }, earlier);
+    results.push(...some.map(({ earlier: { name } }, index) => outcomeText(name, reasons[index])));
   }
   const headers = warningHeader(unknownFieldWarnings(Object.assign({}, ...jobs.map(({ document }) => document))));
   // Dkron also returns the list encoded as a string.
@@ -63,19 +63,19 @@ function outcomeText(name: string, reason: string | undefined): string {
 function readDocuments(value: Json): readonly Document[] {
   if (!Array.isArray(value))
     throw new CodedError('invalid', 'the file must contain a list of jobs, as returned by GET /v1/jobs');
-  return value.map((item, place) => {
+  return value.map((item, index) => {
     checkJson(item);
     if (item !== null && typeof item === 'object' && !Array.isArray(item)) return withFieldNames(item as Document);
-    throw new CodedError('invalid', `item ${place + 1} of the list is not a job`);
+    throw new CodedError('invalid', `item ${index + 1} of the list is not a job`);
   });
 }
 
-async function noteResults(context: ApiContext, call: Call): Promise<Answer> {
-  const documents = readDocuments(parseBody(call.body));
-  const jobs = await submitResults(context, call, documents.map(readEarlier));
+async function importResults(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const documents = readDocuments(parseBody(request.body));
+  const jobs = await submitResults(context, request, documents.map(readImportedResults));
   const nowMs = context.clock.now();
-  const body = jobs.map((result, place) => {
-    const name = String(documents[place]?.['name']);
+  const body = jobs.map((result, index) => {
+    const name = String(documents[index]?.['name']);
     if (result.type === 'job') return { name, outcome: result.change, job: writeJob(result.job, nowMs) };
     const message = result.type === 'refused' ? result.message : `job '${name}' was modified concurrently`;
     return { name, outcome: 'refused', problem: problem('not-found', message).body };
@@ -83,19 +83,19 @@ async function noteResults(context: ApiContext, call: Call): Promise<Answer> {
   return { status: 200, headers: {}, body };
 }
 
-async function submitResults(context: ApiContext, call: Call, results: readonly EarlierResults[]) {
+async function submitResults(context: ApiContext, request: ApiRequest, results: readonly ImportedResults[]) {
   if (results.length === 0) return [];
   const intent = { type: 'note-results', results } as const;
-  return done(await submit(context, call, intent, { body: JSON.stringify(results) }), 'jobs').jobs;
+  return expectResult(await submit(context, request, intent, { body: JSON.stringify(results) }), 'jobs').jobs;
 }
 
 const COUNT = count(0, Number.MAX_SAFE_INTEGER);
 const STATUS = choice('success', 'failed', 'partially_failed', '');
 
-function readEarlier(document: Document): EarlierResults {
-  const faults: Fault[] = [];
+function readImportedResults(document: Document): ImportedResults {
+  const faults: ValidationError[] = [];
   const read = <Value>(
-    kind: { read(value: Json, field: string, faults: Fault[]): Value | undefined },
+    kind: { read(value: Json, field: string, faults: ValidationError[]): Value | undefined },
     field: string,
   ) =>
     document[field] === undefined || document[field] === null ? undefined : kind.read(document[field], field, faults);
@@ -107,22 +107,22 @@ function readEarlier(document: Document): EarlierResults {
     lastErrorMs: read(time, 'last_error') ?? null,
     status: read(STATUS, 'status') ?? '',
   };
-  if (faults.length > 0) throw invalid(`job ${shorten(results.name, 60)}`, faults.slice(0, FAULTS_MAX));
+  if (faults.length > 0) throw invalid(`job ${shorten(results.name, 60)}`, faults.slice(0, VALIDATION_ERRORS_MAX));
   return results;
 }
 
-function hasRun({ successCount, errorCount, status }: EarlierResults): boolean {
+function hasRun({ successCount, errorCount, status }: ImportedResults): boolean {
   return successCount > 0 || errorCount > 0 || status !== '';
 }
 
-async function deleteExecutions(context: ApiContext, call: Call): Promise<Answer> {
-  const { job } = done(await submit(context, call, { type: 'forget-runs', name: call.name }), 'job');
+async function deleteExecutions(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { job } = expectResult(await submit(context, request, { type: 'forget-runs', name: request.name }), 'job');
   return { status: 200, headers: {}, body: writeJob(job, context.clock.now()), isPlain: isPlainJob(job) };
 }
 
 const DAY_MS = 86_400_000;
 
-async function readStats({ backend, clock }: ApiContext, { query }: Call): Promise<Answer> {
+async function readStats({ backend, clock }: ApiContext, { query }: ApiRequest): Promise<ApiResponse> {
   const { days = 30 } = readFields(OPERATIONS.stats.query, query);
   const fromMs = (Math.floor(clock.now() / DAY_MS) - days + 1) * DAY_MS;
   const counts = await backend.ended({ fromMs, stepMs: DAY_MS, steps: days });
@@ -134,7 +134,7 @@ async function readStats({ backend, clock }: ApiContext, { query }: Call): Promi
   return { status: 200, headers: {}, body: { stats } };
 }
 
-async function leave(context: ApiContext): Promise<Answer> {
+async function leave(context: ApiContext): Promise<ApiResponse> {
   context.leave();
   return { status: 200, headers: {}, body: { leaving: true } };
 }

@@ -1,6 +1,6 @@
 /** Interprets job document times that have no UTC offset in the time zone of the job's schedule. */
 import { isJsonMap } from '../jobs/field-kinds.ts';
-import { hasOffset, oddTimeWarning, readInstantIn, writeInstant, writeInstantIn } from '../jobs/instant.ts';
+import { dstTimeWarning, hasOffset, readInstantIn, writeInstant, writeInstantIn } from '../jobs/instant.ts';
 import type { Job, Json } from '../jobs/job.ts';
 import { parseSchedule } from '../jobs/schedule.ts';
 import { type TimingContext, zoneOf } from '../jobs/timing.ts';
@@ -18,7 +18,7 @@ export interface StoredTimes extends Pick<Job, 'startsAtMs' | 'expiresAtMs'> {
 }
 
 /** Whether the document has a time without a UTC offset. */
-export function hasTimesOfZone(document: Json): boolean {
+export function hasLocalTimes(document: Json): boolean {
   const fields = isJsonMap(document) ? Object.entries(document) : [];
   return fields.some(
     ([name, value]) =>
@@ -31,7 +31,7 @@ export function hasTimesOfZone(document: Json): boolean {
  * UTC or in the stored zone, keeps that time: clients drop offsets, and files are re-applied after the zone has
  * changed.
  */
-export function withTimesOfZone(
+export function resolveLocalTimes(
   job: Job,
   document: Readonly<Record<string, Json>>,
   context: TimingContext,
@@ -42,7 +42,7 @@ export function withTimesOfZone(
   for (const [key, json] of TIMES) {
     const text = document[json];
     if (typeof text !== 'string' || job[key] === null) continue;
-    const zone = clockOf(job, context);
+    const zone = scheduleZone(job, context);
     const atMs = readInstantIn(text, zone) ?? job[key];
     const known = [UTC, context.zones.table(stored?.zone ?? '') ?? UTC].map((table) => readInstantIn(text, table));
     const storedMs = stored?.[key] ?? null;
@@ -56,7 +56,7 @@ export function withTimesOfZone(
     }
     if (atMs !== job[key])
       warnings.push(`${json} ${shorten(text, 40)} is interpreted in time zone ${zone.zone}: ${writeInstant(atMs)}`);
-    const odd = oddTimeWarning(text, zone);
+    const odd = dstTimeWarning(text, zone);
     if (odd !== undefined) warnings.push(`${json}: ${odd}`);
     if (json === 'expires_at' && !text.includes(':'))
       warnings.push(`expires_at ${text.trim()} means the start of that day: to include the day, specify the next one`);
@@ -65,7 +65,7 @@ export function withTimesOfZone(
   return { job: read, warnings };
 }
 
-function clockOf({ schedule, timezone }: Job, { zones, defaultZone }: TimingContext): ZoneTable {
+function scheduleZone({ schedule, timezone }: Job, { zones, defaultZone }: TimingContext): ZoneTable {
   const parsed = parseSchedule(schedule);
   const zone = parsed.type === 'fault' ? timezone || defaultZone : zoneOf(parsed.schedule, timezone, defaultZone);
   // An invalid zone is reported by the job validation.

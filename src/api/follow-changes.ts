@@ -1,20 +1,20 @@
 /** The `events` operation: streams change events, so that clients need not poll. */
 
 import { pauseOn } from '../base/time.ts';
-import { type Changes, isNothing, joinChanges, NOTHING_CHANGED } from '../scheduler/storage/changes.ts';
+import { type Changes, hasNoChanges, joinChanges, NOTHING_CHANGED } from '../scheduler/storage/changes.ts';
 import { NAMED_JOBS_MAX } from './backend/change-feed.ts';
-import type { Answer, AnswerEvent, ApiContext, Call, ChangeEvent } from './call.ts';
+import type { ApiContext, ApiRequest, ApiResponse, ChangeEvent, StreamEvent } from './call.ts';
 import { problem, unknownJob } from './problem.ts';
 import { readEventsQuery } from './query.ts';
 
 /** After each event, further changes are coalesced for this long. */
-const GATHER_MS = 250;
+const COALESCE_MS = 250;
 /** Heartbeat interval, which keeps clients and proxies from timing out. */
-const BEAT_MS = 5_000;
+const HEARTBEAT_MS = 5_000;
 
-export async function getEvents(context: ApiContext, call: Call): Promise<Answer> {
+export async function getEvents(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend, listening } = context;
-  const { job } = readEventsQuery(call.query);
+  const { job } = readEventsQuery(request.query);
   if (job !== null && (await backend.job(job)) === undefined) throw unknownJob(job);
   if (listening.count >= listening.countMax) {
     return problem(
@@ -26,9 +26,9 @@ export async function getEvents(context: ApiContext, call: Call): Promise<Answer
 }
 
 /** Closing the stream interrupts its wait, so that a disconnected client cannot delay shutdown. */
-function followChanges(context: ApiContext, job: string | null): AsyncGenerator<AnswerEvent> {
+function followChanges(context: ApiContext, job: string | null): AsyncGenerator<StreamEvent> {
   const reader = { isGone: false, wake: () => {} };
-  const events = tellChanges(context, job, reader);
+  const events = streamChanges(context, job, reader);
   const end = events.return.bind(events);
   events.return = (value) => {
     reader.isGone = true;
@@ -38,18 +38,18 @@ function followChanges(context: ApiContext, job: string | null): AsyncGenerator<
   return events;
 }
 
-async function* tellChanges(
+async function* streamChanges(
   context: ApiContext,
   job: string | null,
   reader: { isGone: boolean; wake: () => void },
-): AsyncGenerator<AnswerEvent> {
+): AsyncGenerator<StreamEvent> {
   const { backend, clock, listening } = context;
   // Unread changes are merged into one, so a slow client blocks nothing and uses no extra memory.
   let pending = NOTHING_CHANGED;
   let index = 0;
-  const news = (): Promise<void> =>
+  const nextChange = (): Promise<void> =>
     new Promise((resolve) => {
-      const timer = clock.after(BEAT_MS, resolve);
+      const timer = clock.after(HEARTBEAT_MS, resolve);
       reader.wake = () => {
         timer.cancel();
         resolve();
@@ -57,18 +57,18 @@ async function* tellChanges(
     });
   listening.count += 1;
   const end = backend.listen((changes, shownIndex) => {
-    pending = joinChanges(pending, job === null ? changes : ofJob(changes, job));
+    pending = joinChanges(pending, job === null ? changes : filterByJob(changes, job));
     index = shownIndex;
-    if (!isNothing(pending)) reader.wake();
+    if (!hasNoChanges(pending)) reader.wake();
   });
   try {
     while (!reader.isGone) {
-      if (isNothing(pending)) await news();
+      if (hasNoChanges(pending)) await nextChange();
       const jobs = pending.jobs.length > NAMED_JOBS_MAX ? 'all' : pending.jobs;
       const event: ChangeEvent = { type: 'change', ...pending, jobs };
       pending = NOTHING_CHANGED;
-      yield isNothing(event) ? null : { id: String(index), event };
-      await pauseOn(clock, GATHER_MS);
+      yield hasNoChanges(event) ? null : { id: String(index), event };
+      await pauseOn(clock, COALESCE_MS);
     }
   } finally {
     end();
@@ -76,6 +76,6 @@ async function* tellChanges(
   }
 }
 
-function ofJob({ jobs }: Changes, job: string): Changes {
+function filterByJob({ jobs }: Changes, job: string): Changes {
   return jobs === 'all' || jobs.includes(job) ? { ...NOTHING_CHANGED, jobs: [job] } : NOTHING_CHANGED;
 }

@@ -13,7 +13,7 @@ import { OutputText } from './output-text.ts';
 import { isOpen, readResult } from './views-json.ts';
 
 /** An event and the output offset at which to resume after it; null after the last event. */
-export interface PlacedEvent {
+export interface ExecutionEvent {
   readonly event: LogEvent;
   readonly next: number | null;
 }
@@ -30,7 +30,7 @@ const PART_BYTES = 64 * 1024;
 /** Long-poll timeout for a node, which also bounds how long a dead node goes unnoticed. */
 const WAIT_MS = 5_000;
 /** Poll interval for an execution that has not started, or whose result has not been applied here yet. */
-const LOOK_MS = 200;
+const POLL_MS = 200;
 /** How long to wait for the output of a just-finished execution to reach a server. */
 const ARRIVAL_MS = 5_000;
 
@@ -38,29 +38,29 @@ export async function* followExecution(
   context: ApiContext,
   first: ExecutionView,
   options: FollowOptions,
-): AsyncGenerator<PlacedEvent> {
+): AsyncGenerator<ExecutionEvent> {
   const { backend } = context;
   const { id, nodeName, attempt } = first;
-  const place = { execution: id, node_name: nodeName, attempt };
+  const attemptRef = { execution: id, node_name: nodeName, attempt };
   const text = new OutputText(options.from);
-  const placed = ({ from, bytes, streams = [] }: Omit<OutputPart, 'writtenBytes'>, isLast = false) =>
-    stretchesOf(from, bytes, streams).flatMap(([at, stretch, stream], index, all) =>
+  const toEvents = ({ from, bytes, streams = [] }: Omit<OutputPart, 'writtenBytes'>, isLast = false) =>
+    splitByStream(from, bytes, streams).flatMap(([at, segment, stream], index, all) =>
       text
-        .take(at, stretch, isLast || index < all.length - 1, stream)
-        .map((piece) => ({ event: { ...place, ...piece }, next: text.read })),
+        .take(at, segment, isLast || index < all.length - 1, stream)
+        .map((piece) => ({ event: { ...attemptRef, ...piece }, next: text.read })),
     );
-  const ask = (node: string, waitMs: number) =>
+  const fetchPart = (node: string, waitMs: number) =>
     backend.outputPart(node, { execution: id, from: text.next, bytesMax: PART_BYTES, waitMs });
 
   let view = first;
   let progress: WorkProgress | undefined;
   while (isOpen(view.state)) {
-    const part = await ask(view.node, options.isFollowing ? WAIT_MS : 0);
+    const part = await fetchPart(view.node, options.isFollowing ? WAIT_MS : 0);
     if (part !== null) {
-      yield* placed(part);
+      yield* toEvents(part);
       if (options.isFollowing && part.progress !== undefined && !isDeepStrictEqual(part.progress, progress)) {
         ({ progress } = part);
-        yield { event: { type: 'progress', ...place, ...part.progress }, next: text.read };
+        yield { event: { type: 'progress', ...attemptRef, ...part.progress }, next: text.read };
       }
       if (!options.isFollowing && text.next >= part.writtenBytes) return;
       continue;
@@ -71,30 +71,30 @@ export async function* followExecution(
     view = newest;
     if (!isOpen(view.state)) break;
     if (!options.isFollowing) return;
-    await pauseOn(context.clock, LOOK_MS);
+    await pauseOn(context.clock, POLL_MS);
   }
 
   const { outputBytes, state: outcome, reason, exitCode, signal } = view;
   while (options.isOnNode && text.next < outputBytes) {
-    const part = await ask(view.node, 0);
+    const part = await fetchPart(view.node, 0);
     // A server may have the part that the node lacks.
     if (part === null || (part.from > text.next && part.from >= outputBytes - view.storedBytes)) break;
-    yield* placed(part, part.from + part.bytes.length >= outputBytes);
+    yield* toEvents(part, part.from + part.bytes.length >= outputBytes);
   }
   if (text.next < outputBytes) {
     const stored = await storedOutput(context, view);
     const start = outputBytes - stored.length;
     for (let at = Math.max(0, text.next - start); at < stored.length; at += PART_BYTES) {
       const bytes = stored.subarray(at, at + PART_BYTES);
-      yield* placed({ from: start + at, bytes }, at + PART_BYTES >= stored.length);
+      yield* toEvents({ from: start + at, bytes }, at + PART_BYTES >= stored.length);
     }
   }
   const ending = { outcome, reason, exit_code: exitCode, signal, result: readResult(view.result) };
-  yield { event: { type: 'execution-ended', ...place, ...ending }, next: null };
+  yield { event: { type: 'execution-ended', ...attemptRef, ...ending }, next: null };
 }
 
 /** Splits the bytes wherever the stream changes. */
-function stretchesOf(from: number, bytes: Uint8Array, changes: NonNullable<OutputPart['streams']>) {
+function splitByStream(from: number, bytes: Uint8Array, changes: NonNullable<OutputPart['streams']>) {
   const all = changes.length === 0 ? [[from, 'both'] as const] : changes;
   return all.map(([start, stream], index) => {
     const end = all[index + 1]?.[0] ?? from + bytes.length;

@@ -3,22 +3,22 @@
  * proceeds, because Dkron clients send extra fields; but a misspelt filter would silently match everything, and a
  * misspelt input would be dropped. For unknown job fields, see `unknown-fields.ts`.
  */
-import { plainOf, withNearestName } from '../base/nearest-name.ts';
+import { normalizeName, withNearestName } from '../base/nearest-name.ts';
 import type { Schema } from '../base/shape.ts';
 import { isJsonMap } from '../jobs/field-kinds.ts';
 import type { Json } from '../jobs/job.ts';
-import type { Call, Door } from './call.ts';
+import type { ApiRequest, ApiTransport } from './call.ts';
 import { parseBody, shorten } from './json-text.ts';
-import { QUERY_EVERYWHERE } from './operation-table.ts';
+import { COMMON_QUERY } from './operation-table.ts';
 import { JOB_DOCUMENT } from './rows/job-answers.ts';
-import type { OperationRow } from './rows/row.ts';
+import type { OperationDefinition } from './rows/row.ts';
 
 const SHOWN_MAX = 10;
 
 /**
  * Other queues' names for run fields. Applications may send them with their own meaning, so they only cause a warning.
  */
-const OTHER_WORDS: ReadonlyMap<string, string> = new Map([
+const FIELD_SYNONYMS: ReadonlyMap<string, string> = new Map([
   ['startafter', 'delay'],
   ['runat', 'at'],
   ['singletonkey', 'key'],
@@ -26,17 +26,21 @@ const OTHER_WORDS: ReadonlyMap<string, string> = new Map([
   ['data', 'payload'],
 ]);
 
-export function ignoredWarnings(door: Door, row: OperationRow, call: Pick<Call, 'query' | 'body' | 'name' | 'id'>) {
+export function ignoredWarnings(
+  transport: ApiTransport,
+  row: OperationDefinition,
+  request: Pick<ApiRequest, 'query' | 'body' | 'name' | 'id'>,
+) {
   const { fields = {}, body } = row;
-  if (call.body.byteLength === 0 && Object.keys(call.query).length === 0) return [];
-  const query = Object.keys({ ...row.query, ...QUERY_EVERYWHERE });
-  if (body !== undefined) return [...ofQuery(call, query), ...ofShape(body.schema, call)];
+  if (request.body.byteLength === 0 && Object.keys(request.query).length === 0) return [];
+  const query = Object.keys({ ...row.query, ...COMMON_QUERY });
+  if (body !== undefined) return [...queryWarnings(request, query), ...schemaWarnings(body.schema, request)];
   // Over NATS, all fields arrive in one object.
-  if (door === 'nats') return ofObject(call, [...Object.keys(fields), ...query, ...namesIn(row)]);
-  return [...ofQuery(call, query, Object.keys(fields)), ...ofBody(call, Object.keys(fields), query)];
+  if (transport === 'nats') return natsFieldWarnings(request, [...Object.keys(fields), ...query, ...namesIn(row)]);
+  return [...queryWarnings(request, query, Object.keys(fields)), ...bodyWarnings(request, Object.keys(fields), query)];
 }
 
-function ofQuery({ query }: Pick<Call, 'query'>, known: readonly string[], fields: readonly string[] = []) {
+function queryWarnings({ query }: Pick<ApiRequest, 'query'>, known: readonly string[], fields: readonly string[] = []) {
   const names = Object.keys(query).filter((name) => !known.includes(name.replace(/\[.*$/s, '')));
   const misplaced = names.filter((name) => fields.includes(name));
   const others = names.filter((name) => !fields.includes(name));
@@ -49,25 +53,29 @@ function ofQuery({ query }: Pick<Call, 'query'>, known: readonly string[], field
 }
 
 /** The NATS fields that correspond to the route's path parameters. */
-function namesIn({ http }: OperationRow): readonly string[] {
+function namesIn({ http }: OperationDefinition): readonly string[] {
   const names = http.flatMap((route) => [...route.matchAll(/:(\w+)/g)].map(([, name = '']) => name));
   return [...new Set(names.map((name) => (name === 'id' ? 'id' : 'name')))];
 }
 
-function ofObject({ query, name, id }: Pick<Call, 'query' | 'name' | 'id'>, known: readonly string[]) {
+function natsFieldWarnings({ query, name, id }: Pick<ApiRequest, 'query' | 'name' | 'id'>, known: readonly string[]) {
   const given = [...Object.keys(query), ...(name === '' ? [] : ['name']), ...(id === '' ? [] : ['id'])];
   const names = given.filter((one) => !known.includes(one.replace(/\[.*$/s, '')));
   return unknown('fields', names, known);
 }
 
-function ofBody(call: Pick<Call, 'body' | 'name' | 'id'>, fields: readonly string[], query: readonly string[]) {
-  if (call.body.byteLength === 0) return [];
-  const sent = jsonOf(call);
+function bodyWarnings(
+  request: Pick<ApiRequest, 'body' | 'name' | 'id'>,
+  fields: readonly string[],
+  query: readonly string[],
+) {
+  if (request.body.byteLength === 0) return [];
+  const sent = jsonOf(request);
   if (!isJsonMap(sent)) {
     const why = fields.length === 0 ? '' : ', since it is not a JSON object';
     return [`the body was ignored${why}`];
   }
-  const repeated: Readonly<Record<string, unknown>> = { name: call.name, id: call.id };
+  const repeated: Readonly<Record<string, unknown>> = { name: request.name, id: request.id };
   const names = Object.entries(sent)
     .filter(([name, value]) => !fields.includes(name) && repeated[name] !== value)
     .map(([name]) => name);
@@ -82,7 +90,7 @@ function ofBody(call: Pick<Call, 'body' | 'name' | 'id'>, fields: readonly strin
 }
 
 /** Returns null if the body is not JSON. */
-export function jsonOf({ body }: Pick<Call, 'body'>): Json {
+export function jsonOf({ body }: Pick<ApiRequest, 'body'>): Json {
   try {
     return parseBody(body);
   } catch {
@@ -90,10 +98,10 @@ export function jsonOf({ body }: Pick<Call, 'body'>): Json {
   }
 }
 
-function ofShape(schema: Schema, call: Pick<Call, 'body'>): readonly string[] {
+function schemaWarnings(schema: Schema, request: Pick<ApiRequest, 'body'>): readonly string[] {
   const { properties } = schema.items ?? schema;
   if ((schema.items ?? schema) === JOB_DOCUMENT.schema || properties === undefined) return [];
-  const sent = jsonOf(call);
+  const sent = jsonOf(request);
   const names = new Set([sent].flat().flatMap((item) => (isJsonMap(item) ? Object.keys(item) : [])));
   const known = Object.keys(properties);
   return unknown(
@@ -110,7 +118,7 @@ function unknown(what: string, names: readonly string[], known: readonly string[
 function listed(names: readonly string[], known: readonly string[] = []): string {
   const shown = names.slice(0, SHOWN_MAX).map((long) => {
     const name = shorten(long, 60);
-    const field = OTHER_WORDS.get(plainOf(name)) ?? name;
+    const field = FIELD_SYNONYMS.get(normalizeName(name)) ?? name;
     return withNearestName(name, known, known.includes(field) ? field : name);
   });
   return `${shown.join(', ')}${names.length > shown.length ? ` and ${names.length - shown.length} more` : ''}`;

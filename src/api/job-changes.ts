@@ -6,7 +6,7 @@ import { type Job, shortJob } from '../jobs/job.ts';
 import { JOB_FIELDS } from '../jobs/job-fields.ts';
 import { readOptions } from '../jobs/options/read-options.ts';
 import { parseTags } from '../jobs/placement.ts';
-import { STANDARD_RETRY } from '../jobs/retry.ts';
+import { DEFAULT_RETRY } from '../jobs/retry.ts';
 import { parseSchedule } from '../jobs/schedule.ts';
 import { plainSecrets } from '../jobs/secrets/plain-secrets.ts';
 import { WRITTEN_INPUT } from '../jobs/written-input.ts';
@@ -71,16 +71,16 @@ function writeField(job: Job, field: string): JsonOut {
 }
 
 const { name: _name, ...OTHERS } = JOB_FIELDS;
-const MEANT_FIELDS = Object.entries(OTHERS) as [keyof Job, Field<unknown>][];
+const COMPARED_FIELDS = Object.entries(OTHERS) as [keyof Job, Field<unknown>][];
 
 /**
  * A semantic diff: `@daily` equals `0 0 * * *`, and tag order is ignored. Maps are compared key by key. If `before` is
  * undefined, the job is new and every field it sets is a change.
  */
 export function plannedChanges(before: Job | undefined, after: Job): readonly ChangeJson[] {
-  const changes = MEANT_FIELDS.flatMap(([key, field]) => {
+  const changes = COMPARED_FIELDS.flatMap(([key, field]) => {
     const old = before === undefined ? field.standard : before[key];
-    if (isDeepStrictEqual(old, after[key]) || (before !== undefined && meansTheSame(key, before, after))) return [];
+    if (isDeepStrictEqual(old, after[key]) || (before !== undefined && isEquivalent(key, before, after))) return [];
     const shown = before === undefined ? null : writtenOf(field, old);
     return changesIn(field.json, shown, writtenOf(field, after[key]));
   });
@@ -89,16 +89,16 @@ export function plannedChanges(before: Job | undefined, after: Job): readonly Ch
 }
 
 /** Canonical forms of the fields that have several equivalent spellings. */
-const MEANINGS: Partial<Readonly<Record<keyof Job, (job: Job) => unknown>>> = {
+const CANONICAL_FORMS: Partial<Readonly<Record<keyof Job, (job: Job) => unknown>>> = {
   schedule: ({ schedule, name }) => parseSchedule(schedule, name),
   tags: ({ tags }) => parseTags(tags),
   concurrency: ({ concurrency }) => concurrency || 'allow',
-  retry: ({ retry }) => retry ?? STANDARD_RETRY,
+  retry: ({ retry }) => retry ?? DEFAULT_RETRY,
   executorConfig: ({ executor, executorConfig }) => optionsOf(executor, executorConfig ?? {}),
 };
 
-function meansTheSame(key: keyof Job, before: Job, after: Job): boolean {
-  const meaning = MEANINGS[key];
+function isEquivalent(key: keyof Job, before: Job, after: Job): boolean {
+  const meaning = CANONICAL_FORMS[key];
   return meaning !== undefined && isDeepStrictEqual(meaning(before), meaning(after));
 }
 
@@ -128,9 +128,9 @@ function changesIn(field: string, before: JsonOut, after: JsonOut): readonly Cha
 function withCommandLine(changes: readonly ChangeJson[], isNew: boolean): readonly ChangeJson[] {
   return changes.flatMap((change) => {
     if (change.field === 'executor_config.command') return [{ ...change, field: 'command' }];
-    const isSaidByCommand =
+    const isImpliedByCommand =
       (change.field === 'executor_config.shell' && change.before === null && change.after === 'true') ||
       (change.field === 'executor' && isNew);
-    return isSaidByCommand ? [] : [change];
+    return isImpliedByCommand ? [] : [change];
   });
 }

@@ -1,18 +1,18 @@
 /** Validates a client's job document and normalises it into the job to propose. Jobs are normalised only here. */
-import type { Fault } from '../base/errors.ts';
+import type { ValidationError } from '../base/errors.ts';
 import { checkCronLine } from '../jobs/cron-parser-check.ts';
 import type { Field } from '../jobs/field.ts';
 import { text } from '../jobs/field-kinds.ts';
 import type { Job, Json } from '../jobs/job.ts';
 import { checkJob, type JobCheckContext } from '../jobs/job-check.ts';
 import { JOB_DEFAULTS, JOB_FIELDS } from '../jobs/job-fields.ts';
-import type { CronLine } from '../jobs/month-days.ts';
+import type { Cron } from '../jobs/month-days.ts';
 import type { Schedule } from '../jobs/schedule.ts';
-import { startsBy, startsByEvents } from '../jobs/starts-by.ts';
-import { oddAtWarnings, type TimingContext, withStoredSchedule } from '../jobs/timing.ts';
-import { type StoredTimes, withTimesOfZone } from './document-times.ts';
+import { hasEventTriggers, triggersOf } from '../jobs/starts-by.ts';
+import { dstAtWarnings, type TimingContext, withStoredSchedule } from '../jobs/timing.ts';
+import { resolveLocalTimes, type StoredTimes } from './document-times.ts';
 import { shorten, shortenValue } from './json-text.ts';
-import { FAULTS_MAX, invalid } from './problem.ts';
+import { invalid, VALIDATION_ERRORS_MAX } from './problem.ts';
 import { misspeltFields, unknownFieldWarnings, withFieldNames } from './unknown-fields.ts';
 
 interface ReadJob {
@@ -40,19 +40,19 @@ export function readJobDocument(value: Json, context: DocumentContext, pathName?
       `the URL specifies job ${shorten(pathName, 60)} but the document ${shorten(name, 60)}: using the name in the document`,
     );
   }
-  const faults: Fault[] = [];
+  const errors: ValidationError[] = [];
   const named = { ...document, name: name ?? pathName ?? null };
-  const { job, declared, warnings: readings, contradictions: found } = readFields(named, context, faults);
+  const { job, declared, warnings: readings, contradictions: found } = readFields(named, context, errors);
   /** Unparsable fields fall back to their defaults, so further errors about them would mislead. */
-  const misread = new Set(faults.map(({ field }) => rootOf(field)));
-  warnings.push(...oddAtWarnings(declared, context));
+  const unparsable = new Set(errors.map(({ field }) => rootOf(field)));
+  warnings.push(...dstAtWarnings(declared, context));
   const check = checkJob(job, context);
   found.push(...check.faults);
-  if (found.length === 0) found.push(...secondOpinion(check.schedule));
-  faults.push(...found.filter((fault) => !followsFrom(fault, misread)));
-  if (faults.length > 0) {
-    const all = [...misspeltFields(document), ...faults];
-    throw invalid(subjectOf(document), all.slice(0, FAULTS_MAX).map(withShortValue));
+  if (found.length === 0) found.push(...crossCheckCron(check.schedule));
+  errors.push(...found.filter((fault) => !followsFrom(fault, unparsable)));
+  if (errors.length > 0) {
+    const all = [...misspeltFields(document), ...errors];
+    throw invalid(subjectOf(document), all.slice(0, VALIDATION_ERRORS_MAX).map(withShortValue));
   }
   return { job, warnings: [...warnings, ...readings, ...check.warnings] };
 }
@@ -67,40 +67,44 @@ type Document = Readonly<Record<string, Json>>;
 const FIELDS = Object.entries(JOB_FIELDS) as [string, Field<unknown>][];
 
 /** `declared` is the job before its command and schedule are normalised. */
-function readFields(document: Document, context: TimingContext & Pick<DocumentContext, 'stored'>, faults: Fault[]) {
-  const { job: declared, warnings } = withTimesOfZone(readEach(document, faults), document, context, context.stored);
+function readFields(
+  document: Document,
+  context: TimingContext & Pick<DocumentContext, 'stored'>,
+  errors: ValidationError[],
+) {
+  const { job: declared, warnings } = resolveLocalTimes(readEach(document, errors), document, context, context.stored);
   const command = document['command'] ?? null;
-  const line = command === null ? '' : (text.read(command, 'command', faults) ?? '');
-  const contradictions: Fault[] = [];
+  const line = command === null ? '' : (text.read(command, 'command', errors) ?? '');
+  const contradictions: ValidationError[] = [];
   const job = withStoredSchedule(line === '' ? declared : withCommand(declared, line, contradictions), context);
   return { job, declared, warnings, contradictions };
 }
 
 /** An unparsable field keeps its default, so that the other fields can still be validated. */
-function readEach(document: Document, faults: Fault[]): Job {
+function readEach(document: Document, errors: ValidationError[]): Job {
   const read: Record<string, unknown> = { ...JOB_DEFAULTS };
   for (const [key, { json, kind }] of FIELDS) {
     const value = document[json] ?? null;
-    const meant = value === null ? undefined : kind.read(value, json, faults);
+    const meant = value === null ? undefined : kind.read(value, json, errors);
     if (meant !== undefined) read[key] = meant;
   }
   const declared = read as unknown as Job;
   // Workers share a job's runs, so each run goes to one worker by default.
   const job = declared.executor === 'worker' ? { ...declared, targets: declared.targets ?? 1 } : declared;
   if (job.schedule.trim() !== '') return job;
-  return { ...job, schedule: startsByEvents(job) && startsBy(job).parents.length === 0 ? '@manually' : '' };
+  return { ...job, schedule: hasEventTriggers(job) && triggersOf(job).parents.length === 0 ? '@manually' : '' };
 }
 
 /** Fields whose validity depends on others. If one of those was unparsable, the error may be spurious. */
-const JUDGED_BY: Readonly<Record<string, readonly string[]>> = {
+const DEPENDS_ON: Readonly<Record<string, readonly string[]>> = {
   schedule: ['parent_job', 'after'],
   executor: ['command'],
   executor_config: ['executor', 'command'],
 };
 
-function followsFrom({ field }: Fault, misread: ReadonlySet<string>): boolean {
+function followsFrom({ field }: ValidationError, unparsable: ReadonlySet<string>): boolean {
   const root = rootOf(field);
-  return misread.has(root) || (JUDGED_BY[root] ?? []).some((judge) => misread.has(judge));
+  return unparsable.has(root) || (DEPENDS_ON[root] ?? []).some((judge) => unparsable.has(judge));
 }
 
 /** Maps a path such as `tags.web` to its field, `tags`. */
@@ -109,33 +113,33 @@ function rootOf(field: string): string {
 }
 
 /** cron-parser takes about 100 µs per expression, and most jobs share a few. Cleared when full. */
-const opinions = new Map<string, Fault | undefined>();
-const OPINIONS_MAX = 4_096;
+const crossChecks = new Map<string, ValidationError | undefined>();
+const CROSS_CHECKS_MAX = 4_096;
 
-export function secondOpinion(schedule: Schedule | null): readonly Fault[] {
+export function crossCheckCron(schedule: Schedule | null): readonly ValidationError[] {
   if (schedule?.type !== 'cron') return [];
-  return schedule.lines.flatMap((line) => opinionOn(line) ?? []);
+  return schedule.lines.flatMap((line) => crossCheckExpression(line) ?? []);
 }
 
-function opinionOn(line: CronLine): Fault | undefined {
-  if (opinions.has(line.text)) return opinions.get(line.text);
-  if (opinions.size >= OPINIONS_MAX) opinions.clear();
+function crossCheckExpression(line: Cron): ValidationError | undefined {
+  if (crossChecks.has(line.text)) return crossChecks.get(line.text);
+  if (crossChecks.size >= CROSS_CHECKS_MAX) crossChecks.clear();
   const fault = checkCronLine(line);
-  opinions.set(line.text, fault);
+  crossChecks.set(line.text, fault);
   return fault;
 }
 
 /** Expands the `command` shorthand into the shell executor, and reports settings that conflict with it. */
-function withCommand(job: Job, command: string, faults: Fault[]): Job {
+function withCommand(job: Job, command: string, errors: ValidationError[]): Job {
   const config = job.executorConfig ?? {};
-  const says = (field: string, value: unknown, allowed: string): void => {
-    faults.push({ field, value: shortenValue(value), allowed, message: 'conflicts with the top-level command' });
+  const conflict = (field: string, value: unknown, allowed: string): void => {
+    errors.push({ field, value: shortenValue(value), allowed, message: 'conflicts with the top-level command' });
   };
-  if (job.executor !== '' && job.executor !== 'shell') says('executor', job.executor, 'shell, or none');
+  if (job.executor !== '' && job.executor !== 'shell') conflict('executor', job.executor, 'shell, or none');
   const ownCommand = config['command'] ?? command;
   const ownShell = config['shell'] ?? 'true';
-  if (ownCommand !== command) says('executor_config.command', ownCommand, 'the same command, or none');
-  if (ownShell !== 'true') says('executor_config.shell', ownShell, 'true, or none');
+  if (ownCommand !== command) conflict('executor_config.command', ownCommand, 'the same command, or none');
+  if (ownShell !== 'true') conflict('executor_config.shell', ownShell, 'true, or none');
   return { ...job, executor: 'shell', executorConfig: { ...config, command, shell: 'true' } };
 }
 
@@ -147,6 +151,6 @@ function subjectOf(value: object): string {
 /** Field paths include client-supplied map keys of any length. */
 const FIELD_LENGTH_MAX = 200;
 
-function withShortValue(fault: Fault): Fault {
+function withShortValue(fault: ValidationError): ValidationError {
   return { ...fault, field: shorten(fault.field, FIELD_LENGTH_MAX), value: shortenValue(fault.value) };
 }

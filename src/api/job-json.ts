@@ -1,16 +1,16 @@
 /** Serialises jobs for clients: Dkron's fields, with Go's zero values, plus Carillon's own. */
 
-import { callerText } from '../jobs/caller.ts';
+import { formatCaller } from '../jobs/caller.ts';
 import type { Field } from '../jobs/field.ts';
 import { writeInstant } from '../jobs/instant.ts';
 import { fullJob } from '../jobs/job.ts';
 import { JOB_FIELDS } from '../jobs/job-fields.ts';
-import { isOver } from '../jobs/pause.ts';
+import { hasPauseEnded } from '../jobs/pause.ts';
 import { WRITTEN_INPUT } from '../jobs/written-input.ts';
-import { oldZoneWarning } from '../jobs/zone-names.ts';
-import type { Quarantine, Taken } from '../scheduler/state/status-row.ts';
+import { legacyZoneWarning } from '../jobs/zone-names.ts';
+import type { Acknowledgement, Quarantine } from '../scheduler/state/status-row.ts';
 import type { JobView, MissView, PauseView } from '../scheduler/state/views.ts';
-import { type Answer, type ApiContext, warningHeader } from './call.ts';
+import { type ApiContext, type ApiResponse, warningHeader } from './call.ts';
 import type { JsonOut } from './json-text.ts';
 import { writeArrival, writeInstantOrNull, writeInstantOrZero } from './views-json.ts';
 import { writeOptions } from './written-options.ts';
@@ -18,7 +18,7 @@ import { writeOptions } from './written-options.ts';
 type JobJson = Readonly<Record<string, JsonOut>>;
 
 /** A single-job response, with an ETag for `If-Match`. */
-export function jobAnswer(view: JobView, body: JobJson, headers: Answer['headers'] = {}): Answer {
+export function jobResponse(view: JobView, body: JobJson, headers: ApiResponse['headers'] = {}): ApiResponse {
   return { status: 200, headers: { ETag: `"${view.modifiedIndex}"`, ...headers }, body, isPlain: isPlainJob(view) };
 }
 
@@ -98,22 +98,22 @@ export function writeJob(view: JobView, nowMs: number): JobJson {
   shown['created_at'] = writeInstant(view.createdMs);
   shown['modified_index'] = view.modifiedIndex;
   shown['missed'] = view.missed && writeMiss(view.missed);
-  shown['paused'] = view.paused && !isOver(view.paused, nowMs) ? writePause(view.paused) : null;
+  shown['paused'] = view.paused && !hasPauseEnded(view.paused, nowMs) ? writePause(view.paused) : null;
   shown['parent_status'] = view.parentStatus ?? null;
   if (view.arrived !== undefined) shown['arrived'] = view.arrived.map(writeArrival);
-  if (view.by !== undefined) shown['by'] = callerText(view.by);
-  if (view.taken !== undefined && view.taken.untilMs > nowMs) shown['taken'] = writeTaken(view.taken);
+  if (view.by !== undefined) shown['by'] = formatCaller(view.by);
+  if (view.taken !== undefined && view.taken.untilMs > nowMs) shown['taken'] = writeAcknowledgement(view.taken);
   if (view.quarantine !== undefined) shown['quarantine'] = writeQuarantine(view.quarantine);
   if (view.waitingSinceMs !== undefined) shown['waiting_since'] = writeInstantOrNull(view.waitingSinceMs);
   if (job.webhookSecret !== '') shown['webhook'] = `/v1/hooks/${encodeURIComponent(job.name)}`;
   return shown;
 }
 
-function writeTaken({ sinceMs, untilMs, by }: Taken): JobJson {
+function writeAcknowledgement({ sinceMs, untilMs, by }: Acknowledgement): JobJson {
   return {
     since: writeInstant(sinceMs),
     until: writeInstant(untilMs),
-    ...(by === undefined ? {} : { by: callerText(by) }),
+    ...(by === undefined ? {} : { by: formatCaller(by) }),
   };
 }
 
@@ -122,7 +122,7 @@ function writeQuarantine({ sinceMs, index, commands }: Quarantine): JobJson {
 }
 
 /** Fields added after the first release, with their default values. */
-const LATER: ReadonlyMap<string, JsonOut> = new Map([
+const NEWER_FIELD_DEFAULTS: ReadonlyMap<string, JsonOut> = new Map([
   ...FIELDS.filter(([, { level = 1 }]) => level > 1).map(
     ([, { json, kind, standard }]) => [json, standard === null ? null : kind.write(standard)] as const,
   ),
@@ -137,7 +137,9 @@ const LATER: ReadonlyMap<string, JsonOut> = new Map([
 export function writeBriefJob(view: JobView, nowMs: number): JobJson {
   const { by: _by, ...known } = view;
   const fields = Object.entries(writeJob(known, nowMs));
-  return Object.fromEntries(fields.filter(([name, value]) => !LATER.has(name) || LATER.get(name) !== value));
+  return Object.fromEntries(
+    fields.filter(([name, value]) => !NEWER_FIELD_DEFAULTS.has(name) || NEWER_FIELD_DEFAULTS.get(name) !== value),
+  );
 }
 
 /** `label` is null for a pause of all jobs, and absent for a pause of one job. */
@@ -147,7 +149,7 @@ export function writePause({ reason, sinceMs, untilMs, label, by }: PauseView): 
     since: writeInstant(sinceMs),
     until: writeInstantOrNull(untilMs),
     ...(label === undefined ? {} : { label: label?.join('=') ?? null }),
-    ...(by === undefined ? {} : { by: callerText(by) }),
+    ...(by === undefined ? {} : { by: formatCaller(by) }),
   };
 }
 
@@ -163,7 +165,7 @@ export function jobPath(name: string): string {
 export function zoneWarning({ zones }: ApiContext, jobs: readonly JobView[]): Record<string, string> {
   const named = new Map(jobs.toReversed().map(({ zone, job }) => [zone, job.name]));
   const warnings = [...named].flatMap(([zone, name]) => {
-    const warning = oldZoneWarning(zones, zone);
+    const warning = legacyZoneWarning(zones, zone);
     return warning === undefined ? [] : [`job ${name}: ${warning}`];
   });
   return warningHeader(warnings);

@@ -1,21 +1,21 @@
 /** JSON for the transports: parsing with size and depth limits, and serialising with exact integers. */
-import { CodedError, type Fault } from '../base/errors.ts';
+import { CodedError, type ValidationError } from '../base/errors.ts';
 import { decodeText, JSON_DEPTH_MAX, parseJsonText } from '../base/text.ts';
 import { isJsonMap } from '../jobs/field-kinds.ts';
 import type { Json } from '../jobs/job.ts';
 
 export const BODY_BYTES_MAX = 1024 * 1024;
 /** A job must fit in one Raft log entry, so "body too large" errors mention this lower limit too. */
-export const OF_A_JOB = '(a job is limited to 524288 bytes)';
+export const JOB_LIMIT_HINT = '(a job is limited to 524288 bytes)';
 /** Maximum jobs per request. */
 export const LIST_JOBS_MAX = 500;
 /** Maximum jobs per log entry; applying an entry blocks every server. */
-export const TOGETHER_MAX = 50;
+export const JOBS_PER_ENTRY_MAX = 50;
 /** Bounds later processing. Far more than any job needs. */
 const VALUES_MAX = 100_000;
 
 /** JSON text that is emitted verbatim, such as numbers that JavaScript would round. */
-export class WrittenJson {
+export class RawJson {
   readonly text: string;
 
   constructor(text: string) {
@@ -25,7 +25,7 @@ export class WrittenJson {
 
 /** A response value: JSON, plus `bigint` for integers above 2^53. */
 export type JsonOut =
-  | WrittenJson
+  | RawJson
   | null
   | boolean
   | number
@@ -63,7 +63,7 @@ export function checkJson(value: Json): Json {
 function tooLarge(sizeBytes: number): CodedError {
   return new CodedError(
     'too-large',
-    `the request body has ${sizeBytes} bytes, but the limit is ${BODY_BYTES_MAX} ${OF_A_JOB}`,
+    `the request body has ${sizeBytes} bytes, but the limit is ${BODY_BYTES_MAX} ${JOB_LIMIT_HINT}`,
   );
 }
 
@@ -80,7 +80,7 @@ export function writeJson(value: JsonOut): string {
     default:
   }
   if (value === null) return 'null';
-  if (value instanceof WrittenJson) return value.text;
+  if (value instanceof RawJson) return value.text;
   let text = '';
   if (isArray(value)) {
     for (const item of value) text += text === '' ? writeJson(item) : `,${writeJson(item)}`;
@@ -96,7 +96,7 @@ export function writeJson(value: JsonOut): string {
 
 /** For `?pretty`. Indents by four spaces, like Dkron. */
 export function writePrettyJson(value: JsonOut, indent = ''): string {
-  if (value === null || typeof value !== 'object' || value instanceof WrittenJson) return writeJson(value);
+  if (value === null || typeof value !== 'object' || value instanceof RawJson) return writeJson(value);
   const deeper = `${indent}    `;
   const isList = isArray(value);
   const items = isList
@@ -149,9 +149,9 @@ function isArray(value: JsonOut): value is readonly JsonOut[] {
   return Array.isArray(value);
 }
 
-function findUnsafe(root: Json): Fault | undefined {
+function findUnsafe(root: Json): ValidationError | undefined {
   let count = 0;
-  const visit = (value: object, path: string, depth: number): Fault | undefined => {
+  const visit = (value: object, path: string, depth: number): ValidationError | undefined => {
     if (depth > JSON_DEPTH_MAX) {
       return fault(path, null, `at most ${JSON_DEPTH_MAX} levels`, `is nested deeper than ${JSON_DEPTH_MAX} levels`);
     }
@@ -173,6 +173,6 @@ function findUnsafe(root: Json): Fault | undefined {
   return root === null || typeof root !== 'object' ? undefined : visit(root, '', 1);
 }
 
-function fault(field: string, value: unknown, allowed: string, message: string): Fault {
+function fault(field: string, value: unknown, allowed: string, message: string): ValidationError {
   return { field: shorten(field, 200), value, allowed, message };
 }

@@ -2,17 +2,17 @@
 import { CodedError, type ErrorCode } from '../base/errors.ts';
 import type { MembershipRequest } from '../calls/membership-requests.ts';
 import type { Configuration, ConfigurationChange, PeerStatus, RaftStatus } from '../raft/raft-protocol.ts';
-import type { Note } from '../scheduler/state/audit-rows.ts';
+import type { AuditNote } from '../scheduler/state/audit-rows.ts';
 import { neededBuild } from '../scheduler/state/feature-level.ts';
 import type { KnownServer, KnownServers } from './backend/backend.ts';
 import { whyNoLeader } from './backend/disk-facts.ts';
-import type { Answer, ApiContext, Call } from './call.ts';
+import type { ApiContext, ApiRequest, ApiResponse } from './call.ts';
 import { shorten } from './json-text.ts';
 import { problem } from './problem.ts';
 import { readServerQuery } from './query.ts';
-import { note } from './submit.ts';
+import { writeAuditNote } from './submit.ts';
 
-export const MEMBERSHIP = {
+export const MEMBERSHIP_HANDLERS = {
   cluster: getCluster,
   'server-add': addServer,
   'server-promote': promoteServer,
@@ -21,22 +21,22 @@ export const MEMBERSHIP = {
   transfer: transferLeadership,
 };
 
-async function getCluster(context: ApiContext, _call: Call): Promise<Answer> {
-  return carryOut(context, { type: 'status' });
+async function getCluster(context: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
+  return sendMembershipRequest(context, { type: 'status' });
 }
 
 /** The waiting server joins as a learner and becomes a voter once it has caught up. */
-async function addServer(context: ApiContext, call: Call): Promise<Answer> {
+async function addServer(context: ApiContext, call: ApiRequest): Promise<ApiResponse> {
   const { name, isLearner } = readServerQuery(call);
   const servers = await context.backend.servers();
   const namesake = servers.known.find((server) => server.name === name);
-  if (namesake !== undefined) throw takenName(servers, namesake);
+  if (namesake !== undefined) throw nameTakenError(servers, namesake);
   const added = pickWaiting(servers, name);
   const wanted = { type: 'add', node: added.node, becomesVoter: !isLearner, replaces: null } as const;
   return change(context, call, added, { operation: 'server-add', change: wanted });
 }
 
-async function promoteServer(context: ApiContext, call: Call): Promise<Answer> {
+async function promoteServer(context: ApiContext, call: ApiRequest): Promise<ApiResponse> {
   const { name } = readServerQuery(call);
   const servers = await context.backend.servers();
   const learner = pickKnown(servers, name);
@@ -46,7 +46,7 @@ async function promoteServer(context: ApiContext, call: Call): Promise<Answer> {
   });
 }
 
-async function removeServer(context: ApiContext, call: Call): Promise<Answer> {
+async function removeServer(context: ApiContext, call: ApiRequest): Promise<ApiResponse> {
   const { name } = readServerQuery(call);
   const servers = await context.backend.servers();
   const removed = pickKnown(servers, name);
@@ -54,7 +54,7 @@ async function removeServer(context: ApiContext, call: Call): Promise<Answer> {
 }
 
 /** The lost server is removed in the same configuration change that promotes the new one. */
-async function replaceServer(context: ApiContext, call: Call): Promise<Answer> {
+async function replaceServer(context: ApiContext, call: ApiRequest): Promise<ApiResponse> {
   const { name, with: other } = readServerQuery(call);
   const servers = await context.backend.servers();
   const replaces = pickKnown(servers, name).node;
@@ -63,42 +63,42 @@ async function replaceServer(context: ApiContext, call: Call): Promise<Answer> {
   return change(context, call, added, { operation: 'server-replace', change: wanted });
 }
 
-async function transferLeadership(context: ApiContext, call: Call): Promise<Answer> {
+async function transferLeadership(context: ApiContext, call: ApiRequest): Promise<ApiResponse> {
   const { to } = readServerQuery(call, { needsName: false });
   const servers = to === null ? null : await context.backend.servers();
   const node = servers === null || to === null ? null : pickKnown(servers, to).node;
-  const refusal = await noted(context, call, { operation: 'transfer', about: to ?? '' });
-  return refusal ?? carryOut(context, { type: 'transfer', to: node });
+  const refusal = await auditFirst(context, call, { operation: 'transfer', about: to ?? '' });
+  return refusal ?? sendMembershipRequest(context, { type: 'transfer', to: node });
 }
 
 interface Change {
-  readonly operation: keyof typeof MEMBERSHIP;
+  readonly operation: keyof typeof MEMBERSHIP_HANDLERS;
   readonly change: ConfigurationChange;
 }
 
 async function change(
   context: ApiContext,
-  call: Call,
+  call: ApiRequest,
   { name }: KnownServer,
   { operation, change: wanted }: Change,
-): Promise<Answer> {
+): Promise<ApiResponse> {
   const { by } = call;
-  const refusal = await noted(context, call, { operation, about: call.name });
+  const refusal = await auditFirst(context, call, { operation, about: call.name });
   if (refusal !== undefined) return refusal;
   const whose = { ...(name === '' ? {} : { name }), ...(by === undefined ? {} : { by }) };
-  return carryOut(context, { type: 'configure', change: wanted, ...whose });
+  return sendMembershipRequest(context, { type: 'configure', change: wanted, ...whose });
 }
 
 /** Writes the audit entry first, since a server that removes itself could not do so afterwards. Both need a leader. */
-async function noted(context: ApiContext, call: Call, about: Note): Promise<Answer | undefined> {
-  const failed = await note(context, call, about);
+async function auditFirst(context: ApiContext, call: ApiRequest, about: AuditNote): Promise<ApiResponse | undefined> {
+  const failed = await writeAuditNote(context, call, about);
   return failed && failure(context.backend, failed);
 }
 
-async function carryOut({ backend }: ApiContext, request: MembershipRequest): Promise<Answer> {
+async function sendMembershipRequest({ backend }: ApiContext, request: MembershipRequest): Promise<ApiResponse> {
   const answer = await backend.membership(request);
   if (answer.type === 'failed') return failure(backend, answer);
-  const why = answer.leader === null ? await whyNone(backend) : undefined;
+  const why = answer.leader === null ? await explainNoLeader(backend) : undefined;
   const view = writeCluster(answer.status, answer.leader, await backend.servers());
   return { status: 200, headers: {}, body: why === undefined ? view : { ...view, issues: [why] } };
 }
@@ -106,13 +106,13 @@ async function carryOut({ backend }: ApiContext, request: MembershipRequest): Pr
 async function failure(
   backend: ApiContext['backend'],
   { code, message }: { readonly code: ErrorCode; readonly message: string },
-): Promise<Answer> {
-  const why = code === 'no-leader' ? await whyNone(backend) : undefined;
+): Promise<ApiResponse> {
+  const why = code === 'no-leader' ? await explainNoLeader(backend) : undefined;
   return problem(code, why === undefined ? message : `nothing was changed: ${why}`);
 }
 
 /** Explains why there is no leader: which servers to start, or that the caller should try another server. */
-async function whyNone(backend: ApiContext['backend']): Promise<string | undefined> {
+async function explainNoLeader(backend: ApiContext['backend']): Promise<string | undefined> {
   const { checks } = await backend.health();
   const removed = checks.find(({ name, isOk }) => name === 'member' && !isOk);
   return removed === undefined ? whyNoLeader(checks) : `${removed.detail}: ask another server`;
@@ -136,7 +136,7 @@ function pickWaiting({ waiting, level }: KnownServers, name: string): KnownServe
 /**
  * Adding a server under a lost server's name would raise the quorum size while the lost one still counts as a voter.
  */
-function takenName({ waiting }: KnownServers, { name, node }: KnownServer): CodedError {
+function nameTakenError({ waiting }: KnownServers, { name, node }: KnownServer): CodedError {
   const isLost = waiting.some((server) => server.name === name);
   const remedy = isLost
     ? `to replace it with the waiting server, run: carillon cluster replace ${name}`

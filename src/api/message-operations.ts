@@ -3,8 +3,8 @@ import { withNearestName } from '../base/nearest-name.ts';
 import { writeInstant } from '../jobs/instant.ts';
 import type { Job } from '../jobs/job.ts';
 import { OWNER } from '../messages/wishes.ts';
-import type { MessageView } from './backend/list-messages.ts';
-import type { Answer, ApiContext, Call } from './call.ts';
+import type { NotificationView } from './backend/list-messages.ts';
+import type { ApiContext, ApiRequest, ApiResponse } from './call.ts';
 import { shorten } from './json-text.ts';
 import { OPERATIONS } from './operation-table.ts';
 import { unknownJob } from './problem.ts';
@@ -14,21 +14,21 @@ import { writeInstantOrNull } from './views-json.ts';
 
 const LIMIT = 100;
 
-export const MESSAGE_CODE = { 'message-list': listMessages, 'message-test': testMessages };
+export const NOTIFICATION_HANDLERS = { 'message-list': listUndelivered, 'message-test': sendTestNotification };
 
-async function listMessages({ backend }: ApiContext, call: Call): Promise<Answer> {
-  const { limit = LIMIT } = readFields(OPERATIONS['message-list'].query, call.query);
+async function listUndelivered({ backend }: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { limit = LIMIT } = readFields(OPERATIONS['message-list'].query, request.query);
   const [givenUp, waiting] = await Promise.all([
     backend.messages({ isGivenUp: true, limit }),
     backend.messages({ isGivenUp: false, limit }),
   ]);
-  const items = [...givenUp.items, ...waiting.items].map(writeMessage);
+  const items = [...givenUp.items, ...waiting.items].map(writeNotification);
   const body: Messages = { given_up: givenUp.total, waiting: waiting.total, items };
   return { status: 200, headers: {}, body };
 }
 
-async function testMessages(context: ApiContext, call: Call): Promise<Answer> {
-  const { job: name } = readFields(OPERATIONS['message-test'].query, call.query);
+async function sendTestNotification(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { job: name } = readFields(OPERATIONS['message-test'].query, request.query);
   const found = name === undefined ? null : await context.backend.job(name);
   if (found === undefined) throw unknownJob(name ?? '');
   const body: readonly Tested[] = await context.messages.test(found?.job ?? null);
@@ -36,7 +36,7 @@ async function testMessages(context: ApiContext, call: Call): Promise<Answer> {
 }
 
 /** Warns about channels in the job's `notify` that this server cannot deliver to. */
-export function receiverWarnings({ notify }: Job, { receivers, hasMail }: ApiContext['messages']): readonly string[] {
+export function channelWarnings({ notify }: Job, { receivers, hasMail }: ApiContext['messages']): readonly string[] {
   if (notify === null) return [];
   const names = notify.to ?? [OWNER];
   const known = [...receivers(), OWNER];
@@ -51,7 +51,7 @@ export function receiverWarnings({ notify }: Job, { receivers, hasMail }: ApiCon
 
 const SHOWN_MAX = 10;
 
-function writeMessage(view: MessageView): WaitingMessage {
+function writeNotification(view: NotificationView): WaitingMessage {
   const { what, job, run, sinceMs, triedMs, tries, nextMs, undelivered } = view;
   return {
     what,

@@ -3,21 +3,24 @@ import type { Schema } from '../base/shape.ts';
 import { AS_OF_HEADER, STALE_HEADER } from '../jobs/staleness.ts';
 import type { JsonOut } from './json-text.ts';
 import { PROBLEM } from './rows/answers.ts';
-import type { OperationRow, Params } from './rows/row.ts';
+import type { OperationDefinition, Params } from './rows/row.ts';
 
 type Json = Readonly<Record<string, JsonOut | undefined>>;
-type Rows = readonly (OperationRow & { readonly name: string })[];
+type Definitions = readonly (OperationDefinition & { readonly name: string })[];
 
-export function openApiDocument(rows: Rows, everywhere: Params, version: string): Json {
+export function openApiDocument(definitions: Definitions, everywhere: Params, version: string): Json {
   const components = new Map<string, Json>();
   const paths: Record<string, Record<string, Json>> = {};
-  for (const row of rows) {
-    const { name } = row;
-    for (const [place, route] of row.http.entries()) {
+  for (const definition of definitions) {
+    const { name } = definition;
+    for (const [index, route] of definition.http.entries()) {
       const [method = '', path = ''] = route.split(' ');
       const url = path.replace(/:(\w+)/g, '{$1}');
-      const id = place === 0 ? name : `${name}-${place + 1}`;
-      paths[url] = { ...paths[url], [method.toLowerCase()]: operation(row, { id, url, everywhere, components }) };
+      const id = index === 0 ? name : `${name}-${index + 1}`;
+      paths[url] = {
+        ...paths[url],
+        [method.toLowerCase()]: operation(definition, { id, url, everywhere, components }),
+      };
     }
   }
   return {
@@ -68,15 +71,28 @@ const TAGS = [
   { name: 'token', description: 'client tokens and permissions' },
 ];
 
-interface Place {
+interface RouteContext {
   readonly id: string;
   readonly url: string;
   readonly everywhere: Params;
   readonly components: Map<string, Json>;
 }
 
-function operation(row: OperationRow, { id, url, everywhere, components }: Place): Json {
-  const { does, role, nats, query = {}, fields, body, answer, status = 200, isStream, file, changes, isOpen } = row;
+function operation(definition: OperationDefinition, { id, url, everywhere, components }: RouteContext): Json {
+  const {
+    does,
+    role,
+    nats,
+    query = {},
+    fields,
+    body,
+    answer,
+    status = 200,
+    isStream,
+    file,
+    changes,
+    isOpen,
+  } = definition;
   const names = [...url.matchAll(/\{(\w+)\}/g)].map(([, name = '']) => name);
   const inPath = names.map((name) => ({ name, in: 'path', required: true, schema: { type: 'string' } }));
   const answered = { schema: reference(answer.schema, components) };
@@ -88,10 +104,10 @@ function operation(row: OperationRow, { id, url, everywhere, components }: Place
         ? { content: { 'application/json': { schema: fieldsSchema(fields) } } }
         : undefined;
   // A run that is still active is returned with the same fields, as far as they are known.
-  const goesOn =
+  const accepted =
     'wait' in query && changes === 'runs' ? { '202': { description: 'the run is still active', content } } : {};
   const problem = { 'application/problem+json': { schema: reference(PROBLEM.schema, components) } };
-  const headers = row.isRead === true ? { headers: READ_HEADER_REFERENCES } : {};
+  const headers = definition.isRead === true ? { headers: READ_HEADER_REFERENCES } : {};
   return {
     operationId: id,
     summary: does,
@@ -103,7 +119,7 @@ function operation(row: OperationRow, { id, url, everywhere, components }: Place
     ...(sent === undefined ? {} : { requestBody: sent }),
     responses: {
       [status]: { description: 'done', ...headers, content },
-      ...goesOn,
+      ...accepted,
       '4XX': { description: 'client error', ...headers, content: problem },
       '5XX': { description: 'the cluster is temporarily unavailable', content: problem },
     },
@@ -119,7 +135,7 @@ function parameters(params: Params): Json[] {
 }
 
 /** The field's description, plus its role if that is higher than the operation's. */
-export function meaningOf({ meaning, role }: Params[string]): string {
+export function fieldDescription({ meaning, role }: Params[string]): string {
   return role === undefined ? meaning : `${meaning}; needs the role ${role}`;
 }
 
@@ -128,7 +144,7 @@ const TEXTS = { type: 'object', additionalProperties: { type: 'string' } };
 function fieldsSchema(fields: Params): Json {
   const properties = Object.entries(fields).map(([name, param]) => [
     name,
-    { ...('isMap' in param ? TEXTS : json(param.schema ?? { type: 'string' })), description: meaningOf(param) },
+    { ...('isMap' in param ? TEXTS : json(param.schema ?? { type: 'string' })), description: fieldDescription(param) },
   ]);
   return { type: 'object', properties: Object.fromEntries(properties) };
 }

@@ -11,7 +11,7 @@ import { CLUSTER_OPERATIONS } from './rows/cluster.ts';
 import { DKRON_OPERATIONS } from './rows/dkron.ts';
 import { JOB_OPERATIONS } from './rows/jobs.ts';
 import { MESSAGE_OPERATIONS } from './rows/messages.ts';
-import { type OperationRow, param } from './rows/row.ts';
+import { type OperationDefinition, param } from './rows/row.ts';
 import { RUN_OPERATIONS } from './rows/runs.ts';
 import { SECRET_OPERATIONS } from './rows/secrets.ts';
 import { WORKER_OPERATIONS } from './rows/workers.ts';
@@ -32,10 +32,13 @@ export const OPERATIONS = {
 
 export type OperationName = keyof typeof OPERATIONS;
 
-export const OPERATION_ROWS = Object.entries(OPERATIONS) as readonly (readonly [OperationName, OperationRow])[];
+export const OPERATION_ENTRIES = Object.entries(OPERATIONS) as readonly (readonly [
+  OperationName,
+  OperationDefinition,
+])[];
 
 /** Query fields that every operation accepts. */
-export const QUERY_EVERYWHERE = {
+export const COMMON_QUERY = {
   pretty: param(yesOrNo, 'pretty-prints the response'),
   consistent: param(yesOrNo, '`true`: a linearizable read, which sees every write that any server has acknowledged'),
 };

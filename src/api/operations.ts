@@ -8,31 +8,31 @@
  */
 import { CodedError } from '../base/errors.ts';
 import { stalenessHeaders, stalenessWarning } from '../jobs/staleness.ts';
-import { admit, whileValid } from './access/authorize.ts';
-import { ACCESS } from './access/token-operations.ts';
-import { AUDIT_CODE } from './audit-operations.ts';
-import { BACKUPS } from './backup-operations.ts';
-import { CALENDARS } from './calendar-operations.ts';
+import { authorizeRequest, whileValid } from './access/authorize.ts';
+import { ACCESS_HANDLERS } from './access/token-operations.ts';
+import { AUDIT_HANDLERS } from './audit-operations.ts';
+import { BACKUP_HANDLERS } from './backup-operations.ts';
+import { CALENDAR_HANDLERS } from './calendar-operations.ts';
 import {
-  type Answer,
   type ApiContext,
-  type Call,
-  type Door,
-  mustBeKnownToAll,
+  type ApiRequest,
+  type ApiResponse,
+  type ApiTransport,
   type Operation,
+  requireFeatureLevel,
   withWarnings,
 } from './call.ts';
-import { CLUSTER_SETTINGS } from './cluster-settings.ts';
-import { DKRON } from './dkron-operations.ts';
+import { CLUSTER_HANDLERS } from './cluster-settings.ts';
+import { DKRON_HANDLERS } from './dkron-operations.ts';
 import { explainTime } from './explain-time.ts';
 import { getEvents } from './follow-changes.ts';
 import { getLogs } from './follow-run.ts';
-import { hideSecrets } from './hide-secrets.ts';
+import { redactSecrets } from './hide-secrets.ts';
 import { ignoredWarnings } from './ignored-input.ts';
-import { MEMBERSHIP } from './membership-operations.ts';
-import { MESSAGE_CODE } from './message-operations.ts';
+import { MEMBERSHIP_HANDLERS } from './membership-operations.ts';
+import { NOTIFICATION_HANDLERS } from './message-operations.ts';
 import { openApiDocument } from './openapi.ts';
-import { OPERATION_ROWS, type OperationName, QUERY_EVERYWHERE } from './operation-table.ts';
+import { COMMON_QUERY, OPERATION_ENTRIES, type OperationName } from './operation-table.ts';
 import { planJobs } from './plan-jobs.ts';
 import { previewSchedule } from './preview-schedule.ts';
 import { problemOf } from './problem.ts';
@@ -40,48 +40,56 @@ import { checkDocument, putJob } from './put-jobs.ts';
 import { applyList, putList } from './put-list.ts';
 import { isConsistent } from './query.ts';
 import { readFailures, readMissedTimes } from './read-failures.ts';
-import { READS } from './read-operations.ts';
-import { readScore, readStarts } from './read-score.ts';
-import { MANY } from './run-many.ts';
-import { RUNS } from './run-operations.ts';
-import { SECRETS } from './secret-operations.ts';
-import { EVENT_CODE } from './start-by-event.ts';
-import { refuseLate } from './until.ts';
-import { doWork } from './work-operation.ts';
-import { WRITES } from './write-operations.ts';
+import { RUN_READ_HANDLERS } from './read-operations.ts';
+import { readStarts, readTimeline } from './read-score.ts';
+import { BULK_RUN_HANDLERS } from './run-many.ts';
+import { RUN_START_HANDLERS } from './run-operations.ts';
+import { SECRET_HANDLERS } from './secret-operations.ts';
+import { WEBHOOK_HANDLERS } from './start-by-event.ts';
+import { rejectExpired } from './until.ts';
+import { handleWorkerPoll } from './work-operation.ts';
+import { JOB_HANDLERS } from './write-operations.ts';
 
 /** Never rejects: errors become problem responses. */
-export async function perform(context: ApiContext, door: Door, operation: Operation, call: Call): Promise<Answer> {
+export async function dispatchRequest(
+  context: ApiContext,
+  transport: ApiTransport,
+  operation: Operation,
+  request: ApiRequest,
+): Promise<ApiResponse> {
   const { name } = operation;
   const startedMs = context.clock.monotonic();
-  const answer = withWarnings(await attempt(context, door, operation, call), ignoredWarnings(door, operation, call));
-  context.metrics.count('carillon_requests_total', { door, operation: name, status: String(answer.status) });
+  const answer = withWarnings(
+    await attempt(context, transport, operation, request),
+    ignoredWarnings(transport, operation, request),
+  );
+  context.metrics.count('carillon_requests_total', { door: transport, operation: name, status: String(answer.status) });
   context.metrics.observe('carillon_request_seconds', (context.clock.monotonic() - startedMs) / 1_000, {
-    door,
+    door: transport,
     operation: name,
   });
   return answer;
 }
 
-async function describeApi({ operations, version }: ApiContext): Promise<Answer> {
-  return { status: 200, headers: {}, body: openApiDocument(operations, QUERY_EVERYWHERE, version), isPlain: true };
+async function describeApi({ operations, version }: ApiContext): Promise<ApiResponse> {
+  return { status: 200, headers: {}, body: openApiDocument(operations, COMMON_QUERY, version), isPlain: true };
 }
 
-const DONE_BY: Readonly<Record<OperationName, Operation['run']>> = {
-  ...READS,
-  ...WRITES,
-  ...RUNS,
-  ...MANY,
-  ...EVENT_CODE,
-  ...MEMBERSHIP,
-  ...CLUSTER_SETTINGS,
-  ...DKRON,
-  ...BACKUPS,
-  ...MESSAGE_CODE,
-  ...ACCESS,
-  ...AUDIT_CODE,
-  ...SECRETS,
-  ...CALENDARS,
+const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
+  ...RUN_READ_HANDLERS,
+  ...JOB_HANDLERS,
+  ...RUN_START_HANDLERS,
+  ...BULK_RUN_HANDLERS,
+  ...WEBHOOK_HANDLERS,
+  ...MEMBERSHIP_HANDLERS,
+  ...CLUSTER_HANDLERS,
+  ...DKRON_HANDLERS,
+  ...BACKUP_HANDLERS,
+  ...NOTIFICATION_HANDLERS,
+  ...ACCESS_HANDLERS,
+  ...AUDIT_HANDLERS,
+  ...SECRET_HANDLERS,
+  ...CALENDAR_HANDLERS,
   logs: getLogs,
   events: getEvents,
   put: putJob,
@@ -92,41 +100,50 @@ const DONE_BY: Readonly<Record<OperationName, Operation['run']>> = {
   why: explainTime,
   failures: readFailures,
   missed: readMissedTimes,
-  score: readScore,
+  score: readTimeline,
   starts: readStarts,
   check: checkDocument,
   openapi: describeApi,
-  work: doWork,
+  work: handleWorkerPoll,
 };
 
-export const API: readonly Operation[] = OPERATION_ROWS.map(([name, row]) => ({ ...row, name, run: DONE_BY[name] }));
+export const API: readonly Operation[] = OPERATION_ENTRIES.map(([name, row]) => ({
+  ...row,
+  name,
+  run: HANDLERS[name],
+}));
 
-async function attempt(whole: ApiContext, door: Door, operation: Operation, given: Call): Promise<Answer> {
+async function attempt(
+  fullContext: ApiContext,
+  transport: ApiTransport,
+  operation: Operation,
+  given: ApiRequest,
+): Promise<ApiResponse> {
   const { name, run, isRead, level = 1 } = operation;
   try {
-    const { context, call } = await admit(whole, door, operation, given);
-    if (level > 1) await mustBeKnownToAll(context, `'${name}'`, level);
+    const { context, call: request } = await authorizeRequest(fullContext, transport, operation, given);
+    if (level > 1) await requireFeatureLevel(context, `'${name}'`, level);
     const answer =
       isRead === true
-        ? await read(context, operation, call)
-        : (refuseLate(context, call) ?? (await run(context, call)));
-    return whileValid(context, call, hideSecrets(call.rights, answer));
+        ? await read(context, operation, request)
+        : (rejectExpired(context, request) ?? (await run(context, request)));
+    return whileValid(context, request, redactSecrets(request.rights, answer));
   } catch (error) {
-    return problemOf(error, whole.log, 'a request failed', { operation: name });
+    return problemOf(error, fullContext.log, 'a request failed', { operation: name });
   }
 }
 
 /** Marks the response of a server that has no leader or lags. Errors are marked too: "not found" may be out of date as well. */
-async function read(context: ApiContext, { name, run }: Operation, call: Call): Promise<Answer> {
+async function read(context: ApiContext, { name, run }: Operation, request: ApiRequest): Promise<ApiResponse> {
   const { backend, log } = context;
-  if (isConsistent(call.query)) {
+  if (isConsistent(request.query)) {
     await backend.catchUp();
-    return run(context, call);
+    return run(context, request);
   }
   // Check staleness first, since the server may catch up during the read. A long poll is checked at its end instead.
-  const isLongPoll = call.query['wait'] !== undefined;
+  const isLongPoll = request.query['wait'] !== undefined;
   const before = isLongPoll ? null : await backend.staleness();
-  const answer = await look(context, run, call).catch((error: unknown) =>
+  const answer = await readWithCatchUp(context, run, request).catch((error: unknown) =>
     problemOf(error, log, 'a request failed', { operation: name }),
   );
   const staleness = isLongPoll ? await backend.staleness() : before;
@@ -139,10 +156,10 @@ async function read(context: ApiContext, { name, run }: Operation, call: Call): 
  * Retries a "not found" after catching up with the leader: behind a load balancer, a client may ask for something that
  * another server has just created. Without a leader, the local result stands.
  */
-async function look(context: ApiContext, run: Operation['run'], call: Call): Promise<Answer> {
+async function readWithCatchUp(context: ApiContext, run: Operation['run'], request: ApiRequest): Promise<ApiResponse> {
   const { backend } = context;
   try {
-    return await run(context, call);
+    return await run(context, request);
   } catch (error) {
     const isNotFound = error instanceof CodedError && error.code === 'not-found';
     if (!isNotFound) throw error;
@@ -151,6 +168,6 @@ async function look(context: ApiContext, run: Operation['run'], call: Call): Pro
       () => false,
     );
     if (!isNewest) throw error;
-    return run(context, call);
+    return run(context, request);
   }
 }

@@ -14,7 +14,7 @@ export class OutputText {
   /** Offset of the next byte to fetch. */
   next: number;
   /** The leading bytes of an incomplete character. */
-  #begun: Uint8Array = NO_BYTES;
+  #partial: Uint8Array = NO_BYTES;
 
   constructor(from: number) {
     this.next = from;
@@ -22,7 +22,7 @@ export class OutputText {
 
   /** The offset at which a client resumes after reading everything emitted so far. */
   get read(): number {
-    return this.next - this.#begun.length;
+    return this.next - this.#partial.length;
   }
 
   /** Skips bytes that were already seen. `isLast` flushes an incomplete character. */
@@ -32,15 +32,15 @@ export class OutputText {
     if (from > this.next) {
       const cut = continuationBytes(fresh);
       pieces.push({ type: 'gap', offset: this.read, bytes: from + cut - this.read });
-      this.#begun = NO_BYTES;
+      this.#partial = NO_BYTES;
       this.next = from + cut;
       fresh = fresh.subarray(cut);
     }
-    const all = this.#begun.length === 0 ? fresh : Buffer.concat([this.#begun, fresh]);
+    const all = this.#partial.length === 0 ? fresh : Buffer.concat([this.#partial, fresh]);
     const offset = this.read;
     const whole = isLast ? all.length : all.length - unfinishedBytes(all);
     this.next += fresh.length;
-    this.#begun = all.slice(whole);
+    this.#partial = all.slice(whole);
     if (whole > 0) pieces.push({ type: 'output', stream, offset, text: readableText(all.subarray(0, whole)) });
     return pieces;
   }
@@ -59,7 +59,7 @@ const LINE_MAX = 64 * 1024;
 export class OutputLines {
   readonly #isShared: boolean;
   /** The unterminated line of each execution, if there are several nodes. */
-  readonly #begun = new Map<string, string>();
+  readonly #partial = new Map<string, string>();
   /** The execution that wrote last, and whether it ended with a newline. */
   #last = { execution: '', isEnded: true };
 
@@ -74,18 +74,18 @@ export class OutputLines {
       this.#last = { execution, isEnded: text.endsWith('\n') };
       return isCut ? `\n${text}` : text;
     }
-    const lines = ((this.#begun.get(execution) ?? '') + text).split('\n');
+    const lines = ((this.#partial.get(execution) ?? '') + text).split('\n');
     const last = lines.pop() ?? '';
     const isLong = last.length > LINE_MAX;
-    this.#begun.set(execution, isLong ? '' : last);
+    this.#partial.set(execution, isLong ? '' : last);
     return [...lines, ...(isLong ? [last] : [])].map((line) => `${node} | ${line}\n`).join('');
   }
 
   /** Flushes the unterminated line of a finished execution. */
   rest({ execution, node_name: node }: Omit<Printed, 'text'>): string {
-    const begun = this.#begun.get(execution) ?? '';
-    this.#begun.delete(execution);
-    return begun === '' ? '' : `${node} | ${begun}\n`;
+    const partial = this.#partial.get(execution) ?? '';
+    this.#partial.delete(execution);
+    return partial === '' ? '' : `${node} | ${partial}\n`;
   }
 }
 

@@ -8,27 +8,27 @@ import { fullJob, type Job, type Json } from '../jobs/job.ts';
 import { previewTimes } from '../jobs/preview.ts';
 import { isAtLeast } from '../jobs/role.ts';
 import { type SharedLimit, unknownLimit } from '../jobs/shared-limit.ts';
-import { startsBy } from '../jobs/starts-by.ts';
+import { triggersOf } from '../jobs/starts-by.ts';
 import type { JobView } from '../scheduler/state/views.ts';
-import type { Answer, ApiContext, Call } from './call.ts';
+import type { ApiContext, ApiRequest, ApiResponse } from './call.ts';
 import { plannedChanges } from './job-changes.ts';
 import { checkJson, type JsonOut } from './json-text.ts';
-import { readList, writeRefusal } from './put-list.ts';
+import { readList, writeRejectedJob } from './put-list.ts';
 import { unknownFieldWarnings, withFieldNames } from './unknown-fields.ts';
-import { refusalOf, wishOf } from './wanted-job.ts';
+import { jobError, prepareJob } from './wanted-job.ts';
 
-export async function planJobs(context: ApiContext, call: Call): Promise<Answer> {
+export async function planJobs(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend } = context;
-  const documents = readList(call);
+  const documents = readList(request);
   // Do not show a change that the caller has just made through another server.
   await backend.catchUp();
   const { limits } = await backend.limits();
   const answers: JsonOut[] = [];
   for (const document of documents) {
     try {
-      answers.push(await planJob(context, call, { document: checkJson(document), limits }));
+      answers.push(await planJob(context, request, { document: checkJson(document), limits }));
     } catch (error) {
-      answers.push(writeRefusal(document, error));
+      answers.push(writeRejectedJob(document, error));
     }
   }
   return { status: 200, headers: {}, body: answers };
@@ -39,27 +39,27 @@ interface Planning {
   readonly limits: readonly SharedLimit[];
 }
 
-async function planJob(context: ApiContext, call: Call, { document, limits }: Planning): Promise<JsonOut> {
+async function planJob(context: ApiContext, request: ApiRequest, { document, limits }: Planning): Promise<JsonOut> {
   const { backend } = context;
   const fields = isJsonMap(document) ? withFieldNames(document) : {};
   const name = fields['name'];
   const stored = typeof name === 'string' ? (await backend.job(name))?.job : undefined;
-  const staysDisabled = stored?.job.disabled === true && !saysWhetherDisabled(fields);
-  const wish = await wishOf(context, call, staysDisabled ? { ...fields, disabled: true } : document);
-  const { full: job, warnings } = wish;
-  await context.mayPut?.(wish);
-  const lack = job.limits && unknownLimit(limits, job.limits);
-  if (lack) throw refusalOf(wish, { code: 'invalid', message: lack, field: 'limits' });
+  const staysDisabled = stored?.job.disabled === true && !setsDisabled(fields);
+  const prepared = await prepareJob(context, request, staysDisabled ? { ...fields, disabled: true } : document);
+  const { full: job, warnings } = prepared;
+  await context.mayPut?.(prepared);
+  const missingLimit = job.limits && unknownLimit(limits, job.limits);
+  if (missingLimit) throw jobError(prepared, { code: 'invalid', message: missingLimit, field: 'limits' });
   const calendar = context.backend.schedules.lackOf(job);
-  if (calendar) throw refusalOf(wish, { code: 'invalid', message: calendar, field: 'calendars' });
+  if (calendar) throw jobError(prepared, { code: 'invalid', message: calendar, field: 'calendars' });
 
   const before = stored && fullJob(stored.job);
   // Otherwise a viewer could confirm a guessed password by seeing no change.
-  const seesAll = before === undefined || isAtLeast(call.rights?.role ?? 'admin', 'operator');
+  const seesAll = before === undefined || isAtLeast(request.rights?.role ?? 'admin', 'operator');
   const changes = plannedChanges(before, job).filter(({ secret }) => seesAll || secret !== true);
   const version = { name: job.name, modified_index: stored?.modifiedIndex ?? null };
   const kept = staysDisabled ? { disabled: true } : {};
-  const parents = startsBy(job).parents.length === 0 ? {} : { parents: await storedAbove(context, job) };
+  const parents = triggersOf(job).parents.length === 0 ? {} : { parents: await storedAncestors(context, job) };
   if (stored !== undefined && changes.length === 0) {
     const unknown = unknownFieldWarnings(fields);
     return {
@@ -88,24 +88,24 @@ async function planJob(context: ApiContext, call: Call, { document, limits }: Pl
  * An operator may have disabled the job since its file was written. `disabled: false` is intentional in a handwritten
  * file, but not in one with a `modified_index`: `get` and `list` emit it for every job.
  */
-function saysWhetherDisabled({ disabled = null, modified_index: version = null }: Readonly<Record<string, Json>>) {
+function setsDisabled({ disabled = null, modified_index: version = null }: Readonly<Record<string, Json>>) {
   return disabled !== null && (disabled !== false || version === null);
 }
 
 /** A safety limit: parent chains are short, and the state machine rejects cycles. */
-const ABOVE_MAX = 1_000;
+const ANCESTORS_MAX = 1_000;
 
 /** Returns the job's stored ancestors. */
-async function storedAbove({ backend }: ApiContext, job: Job): Promise<readonly string[]> {
-  const above = new Set<string>();
-  const left = [...startsBy(job).parents];
-  for (let name = left.shift(); name !== undefined && above.size < ABOVE_MAX; name = left.shift()) {
-    const parent = above.has(name) ? undefined : (await backend.job(name))?.job;
+async function storedAncestors({ backend }: ApiContext, job: Job): Promise<readonly string[]> {
+  const ancestors = new Set<string>();
+  const left = [...triggersOf(job).parents];
+  for (let name = left.shift(); name !== undefined && ancestors.size < ANCESTORS_MAX; name = left.shift()) {
+    const parent = ancestors.has(name) ? undefined : (await backend.job(name))?.job;
     if (parent === undefined) continue;
-    above.add(name);
-    left.push(...startsBy(parent.job).parents);
+    ancestors.add(name);
+    left.push(...triggersOf(parent.job).parents);
   }
-  return [...above];
+  return [...ancestors];
 }
 
 const TIMES = 3;

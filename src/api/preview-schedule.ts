@@ -3,27 +3,27 @@ import type { FireSource } from '../jobs/catch-up.ts';
 import { writeInstant } from '../jobs/instant.ts';
 import { fullJob, type Job } from '../jobs/job.ts';
 import { previousInstant } from '../jobs/next.ts';
-import { heldUntilMs, type Pause } from '../jobs/pause.ts';
+import { type Pause, pausedThroughMs } from '../jobs/pause.ts';
 import { type PreviewedTime, previewTimes } from '../jobs/preview.ts';
 import { dependsOnName, parseSchedule } from '../jobs/schedule.ts';
 import { describeSchedule } from '../jobs/schedule-words.ts';
-import { parentWords, startsBy } from '../jobs/starts-by.ts';
+import { describeParents, triggersOf } from '../jobs/starts-by.ts';
 import { checkTiming, timingWarnings, withStoredSchedule, zoneOf } from '../jobs/timing.ts';
 import { calendarsOf } from '../scheduler/state/calendars.ts';
 import { runsLeft } from '../scheduler/state/max-runs.ts';
-import { type Answer, type ApiContext, type Call, warningHeader } from './call.ts';
-import { secondOpinion } from './job-document.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from './call.ts';
+import { crossCheckCron } from './job-document.ts';
 import { shorten } from './json-text.ts';
 import { invalid, unknownJob } from './problem.ts';
 import { readPreviewQuery } from './query.ts';
 
 /** Previews a stored job's schedule, or the expression in the query, which is validated as for a put. */
-export async function previewSchedule(context: ApiContext, call: Call): Promise<Answer> {
+export async function previewSchedule(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend, zones, clock } = context;
   const nowMs = clock.now();
-  const { schedule: text, timezone, count, from } = readPreviewQuery(call.query);
-  const view = call.name === '' ? undefined : (await backend.job(call.name))?.job;
-  if (view === undefined && call.name !== '') throw unknownJob(call.name);
+  const { schedule: text, timezone, count, from } = readPreviewQuery(request.query);
+  const view = request.name === '' ? undefined : (await backend.job(request.name))?.job;
+  if (view === undefined && request.name !== '') throw unknownJob(request.name);
   if (view !== undefined && text !== '') {
     throw invalid('preview', [
       {
@@ -40,7 +40,7 @@ export async function previewSchedule(context: ApiContext, call: Call): Promise<
   const wanted = { ...(view?.job ?? fullJob({ name: '', schedule: text.trim() })), timezone };
   const job = withStoredSchedule(wanted, timingContext);
   const timing = checkTiming(job, timingContext);
-  const faults = [...timing.faults, ...secondOpinion(timing.schedule)];
+  const faults = [...timing.faults, ...crossCheckCron(timing.schedule)];
   if (faults.length > 0) throw invalid('preview', faults);
 
   const origin = { ...timingContext, anchorMs: view?.anchorMs, before: view };
@@ -59,12 +59,12 @@ const EXAMPLE = 'H and ~ resolve to different values for each job name, so these
 /** Requires a valid job. A disabled job is previewed as if it were enabled. */
 export function writePreview(job: Job, source: FireSource, defaultZone: string, count: number, paused?: Pause | null) {
   const { times, leftOut } = previewTimes({ ...source, disabled: false }, Math.min(count, job.maxRuns ?? count));
-  const pausedUntilMs = heldUntilMs(paused ? [paused] : []);
+  const pausedUntilMs = pausedThroughMs(paused ? [paused] : []);
   const isMoved = movesOf(job, source);
-  const { isScheduled, parents } = startsBy(job);
+  const { isScheduled, parents } = triggersOf(job);
   const starts = [
     ...(isScheduled ? [describeSchedule(source.schedule)] : []),
-    ...(parents.length > 0 ? [`after ${parentWords(job)}`] : []),
+    ...(parents.length > 0 ? [`after ${describeParents(job)}`] : []),
   ];
   return {
     schedule: job.schedule,

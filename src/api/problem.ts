@@ -1,12 +1,12 @@
 /** Error responses: maps error codes to HTTP statuses and RFC 9457 problem+json bodies. */
-import { CodedError, type ErrorCode, type ErrorReason, type Fault } from '../base/errors.ts';
+import { CodedError, type ErrorCode, type ErrorReason, type ValidationError } from '../base/errors.ts';
 import type { Log, LogFields } from '../base/telemetry.ts';
-import type { Answer } from './call.ts';
+import type { ApiResponse } from './call.ts';
 import { type JsonOut, shorten, shortenValue } from './json-text.ts';
 
 export const PROBLEM_TYPE = 'application/problem+json; charset=utf-8';
 
-interface Row {
+interface ProblemDefinition {
   readonly status: number;
   readonly title: string;
   /** Reference text for clients. Absent for errors that occur only at node start-up. */
@@ -15,7 +15,7 @@ interface Row {
   readonly retryAfterSeconds?: number;
 }
 
-export const PROBLEMS: Readonly<Record<ErrorCode, Row>> = {
+export const PROBLEMS: Readonly<Record<ErrorCode, ProblemDefinition>> = {
   invalid: {
     status: 400,
     title: 'The request is not valid',
@@ -123,12 +123,12 @@ export const PROBLEMS: Readonly<Record<ErrorCode, Row>> = {
 };
 
 /** The response of every transport while the node has not joined a cluster. */
-export function notReadyYet(reason: string): Answer {
+export function notReadyYet(reason: string): ApiResponse {
   return problem('no-leader', `this node is not ready yet: ${reason}`);
 }
 
 /** Unexpected errors become `internal`, and are logged with the message `what`. */
-export function problemOf(error: unknown, log: Log, what: string, fields: LogFields = {}): Answer {
+export function problemOf(error: unknown, log: Log, what: string, fields: LogFields = {}): ApiResponse {
   if (error instanceof RefusalError || (error instanceof CodedError && error.code !== 'internal'))
     return problem(error.code, error.message, { faults: error.faults, reason: error.reason });
   log.error(what, { ...fields, error: error instanceof Error ? (error.stack ?? error.message) : String(error) });
@@ -142,12 +142,12 @@ export function problem(
   code: ErrorCode,
   detail: string,
   options: {
-    readonly faults?: readonly Fault[];
+    readonly faults?: readonly ValidationError[];
     readonly reason?: ErrorReason | undefined;
     readonly status?: number;
     readonly job?: JsonOut;
   } = {},
-): Answer {
+): ApiResponse {
   const row = PROBLEMS[code];
   const status = options.status ?? row.status;
   const { retryAfterSeconds } = row;
@@ -171,10 +171,10 @@ export function problem(
 }
 
 /** Maximum validation errors per response. */
-export const FAULTS_MAX = 20;
+export const VALIDATION_ERRORS_MAX = 20;
 
 /** Builds an `invalid` error. Its message describes the first validation error, and it carries all of them. */
-export function invalid(subject: string, faults: readonly Fault[]): CodedError {
+export function invalid(subject: string, faults: readonly ValidationError[]): CodedError {
   const [first] = faults;
   if (first === undefined) return new CodedError('invalid', `${subject} is not valid`);
   const more = faults.length === 1 ? '' : ` (and ${faults.length - 1} more)`;
@@ -185,7 +185,7 @@ export function invalid(subject: string, faults: readonly Fault[]): CodedError {
 }
 
 /** Dkron operations that this API lacks, with their alternatives. */
-const INSTEAD: readonly (readonly [operation: RegExp, instead: string])[] = [
+const DKRON_ALTERNATIVES: readonly (readonly [operation: RegExp, instead: string])[] = [
   [/^GET \/v1\/pause$/, 'GET /v1/jobs shows which jobs are paused'],
   [/^POST \/v1\/unpause$/, 'POST /v1/resume ends a pause started by POST /v1/pause'],
   [/^GET \/debug\/vars$/, 'GET /metrics returns the metrics of this node'],
@@ -193,10 +193,10 @@ const INSTEAD: readonly (readonly [operation: RegExp, instead: string])[] = [
 ];
 
 /** The message for an unknown route. `path` has no trailing slash. */
-export function notHere(method: string, path: string): string {
+export function unknownRouteMessage(method: string, path: string): string {
   const operation = `${method} ${path}`;
   const shown = `${method} ${path === '' ? '/' : path.slice(0, 200)}`;
-  const instead = INSTEAD.find(([pattern]) => pattern.test(operation))?.[1];
+  const instead = DKRON_ALTERNATIVES.find(([pattern]) => pattern.test(operation))?.[1];
   if (operation === 'GET /ui') return 'the web page is not part of this build: `npm ci && npm run build` makes it';
   if (instead === undefined) return `${shown} is not an operation of this API`;
   return `${shown} is an operation of Dkron that Carillon does not have: ${instead}`;

@@ -1,66 +1,71 @@
 /** Handlers that save or validate a single job. */
 import { sha256Hex } from '../base/hash.ts';
 import { unknownLimit } from '../jobs/shared-limit.ts';
-import { startsBy } from '../jobs/starts-by.ts';
-import { type Answer, type ApiContext, type Call, warningHeader } from './call.ts';
-import { jobAnswer, jobPath, writeJob } from './job-json.ts';
+import { triggersOf } from '../jobs/starts-by.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from './call.ts';
+import { jobPath, jobResponse, writeJob } from './job-json.ts';
 import { readExpected, withStoredJob } from './preconditions.ts';
 import { writePreview } from './preview-schedule.ts';
-import { done, submit } from './submit.ts';
-import { readWish, refusalOf, refusalOfPut, type Wish, warningsOf } from './wanted-job.ts';
+import { expectResult, submit } from './submit.ts';
+import { jobError, type PreparedJob, putError, readPreparedJob, warningsOf } from './wanted-job.ts';
 
-export async function putJob(context: ApiContext, call: Call): Promise<Answer> {
-  const wish = await readWish(context, call);
-  return withStoredJob(context, wish.full.name, () => putWish(context, call, wish));
+export async function putJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const prepared = await readPreparedJob(context, request);
+  return withStoredJob(context, prepared.full.name, () => putPrepared(context, request, prepared));
 }
 
-async function putWish(context: ApiContext, call: Call, read: Wish): Promise<Answer> {
-  const expected = await readExpected(context, call, read.full.name, { mayBeNew: true });
-  const wish = { ...read, ...expected };
+async function putPrepared(context: ApiContext, request: ApiRequest, read: PreparedJob): Promise<ApiResponse> {
+  const expected = await readExpected(context, request, read.full.name, { mayBeNew: true });
+  const prepared = { ...read, ...expected };
   // A retry must have the same options, so they are part of the body hash.
   const asked = [
-    ...(wish.runOnCreate ? ['run on create'] : []),
+    ...(prepared.runOnCreate ? ['run on create'] : []),
     ...Object.values(expected).map((index) => `of ${index}`),
   ];
-  const body = asked.length === 0 ? call.body : `${asked.join(' ')} ${sha256Hex(call.body)}`;
-  const { job, isNew } = await putAlone(context, call, wish, body);
-  const warnings = warningsOf(wish, job);
+  const body = asked.length === 0 ? request.body : `${asked.join(' ')} ${sha256Hex(request.body)}`;
+  const { job, isNew } = await putSingle(context, request, prepared, body);
+  const warnings = warningsOf(prepared, job);
   const headers = {
     Location: jobPath(job.job.name),
     // The status is 201 either way, as in Dkron.
     ...(isNew ? {} : { 'Carillon-Replaced': 'true' }),
-    ...(wish.unknownFieldCount === 0 ? {} : { 'Carillon-Unknown-Fields': String(wish.unknownFieldCount) }),
+    ...(prepared.unknownFieldCount === 0 ? {} : { 'Carillon-Unknown-Fields': String(prepared.unknownFieldCount) }),
     ...warningHeader(warnings),
   };
   // Repeat the warnings in the body, for clients that do not show headers.
   const stored = { ...writeJob(job, context.clock.now()), ...(warnings.length === 0 ? {} : { warnings }) };
-  return { ...jobAnswer(job, stored, headers), status: 201 };
+  return { ...jobResponse(job, stored, headers), status: 201 };
 }
 
-export async function putAlone(context: ApiContext, call: Call, wish: Wish, body: Uint8Array | string) {
-  const { job, runOnCreate, expectedIndex } = wish;
+export async function putSingle(
+  context: ApiContext,
+  request: ApiRequest,
+  prepared: PreparedJob,
+  body: Uint8Array | string,
+) {
+  const { job, runOnCreate, expectedIndex } = prepared;
   const expected = expectedIndex === undefined ? {} : { expectedIndex };
-  const result = await submit(context, call, { type: 'put-job', job, runOnCreate, ...expected }, { body });
-  if (result.type === 'refused') throw await refusalOfPut(context, wish, result);
-  return done(result, 'job');
+  const result = await submit(context, request, { type: 'put-job', job, runOnCreate, ...expected }, { body });
+  if (result.type === 'refused') throw await putError(context, prepared, result);
+  return expectResult(result, 'job');
 }
 
 const CHECKED_TIMES = 5;
 
 /** The `check` operation: a dry run of a put, which fails with the same validation errors. */
-export async function checkDocument(context: ApiContext, call: Call): Promise<Answer> {
+export async function checkDocument(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend, clock } = context;
-  const wish = await readWish(context, call);
-  const { full: job, warnings } = wish;
-  await context.mayPut?.(wish);
+  const prepared = await readPreparedJob(context, request);
+  const { full: job, warnings } = prepared;
+  await context.mayPut?.(prepared);
   const stored = await backend.job(job.name);
-  for (const parent of startsBy(job).parents)
+  for (const parent of triggersOf(job).parents)
     if ((await backend.job(parent)) === undefined)
-      throw refusalOf(wish, { code: 'invalid', message: 'is not there' }, [parent]);
-  const lack = job.limits && unknownLimit((await backend.limits()).limits, job.limits);
-  if (lack) throw refusalOf(wish, { code: 'invalid', message: lack, field: 'limits' });
+      throw jobError(prepared, { code: 'invalid', message: 'is not there' }, [parent]);
+  const missingLimit = job.limits && unknownLimit((await backend.limits()).limits, job.limits);
+  if (missingLimit) throw jobError(prepared, { code: 'invalid', message: missingLimit, field: 'limits' });
   const calendar = backend.schedules.lackOf(job);
-  if (calendar) throw refusalOf(wish, { code: 'invalid', message: calendar, field: 'calendars' });
+  if (calendar) throw jobError(prepared, { code: 'invalid', message: calendar, field: 'calendars' });
   const nowMs = clock.now();
   const { defaultZone } = backend.facts();
   const source = backend.schedules.preview(job, {

@@ -7,17 +7,17 @@ import { CodedError, type ErrorCode } from '../base/errors.ts';
 import { sha256Hex } from '../base/hash.ts';
 import { decodeText } from '../base/text.ts';
 import type { Json } from '../jobs/job.ts';
-import { startsBy } from '../jobs/starts-by.ts';
-import type { Expecting, JobChange, JobResult, WantedJob } from '../scheduler/state/intent.ts';
+import { triggersOf } from '../jobs/starts-by.ts';
+import type { DesiredJob, JobChange, JobResult, VersionCondition } from '../scheduler/state/intent.ts';
 import type { JobView } from '../scheduler/state/views.ts';
-import type { Answer, ApiContext, Call } from './call.ts';
+import type { ApiContext, ApiRequest, ApiResponse } from './call.ts';
 import { writeJob } from './job-json.ts';
-import { checkJson, type JsonOut, LIST_JOBS_MAX, parseBody, shorten, TOGETHER_MAX } from './json-text.ts';
+import { checkJson, JOBS_PER_ENTRY_MAX, type JsonOut, LIST_JOBS_MAX, parseBody, shorten } from './json-text.ts';
 import { invalid, problem } from './problem.ts';
-import { putAlone } from './put-jobs.ts';
-import { done, requestIdOf, submit } from './submit.ts';
-import { refusalOfPut, type Wish, warningsOf, wishOf } from './wanted-job.ts';
-import { withWrittenTexts } from './written-options.ts';
+import { putSingle } from './put-jobs.ts';
+import { expectResult, requestIdOf, submit } from './submit.ts';
+import { type PreparedJob, prepareJob, putError, warningsOf } from './wanted-job.ts';
+import { withRawTexts } from './written-options.ts';
 
 /** The size limit of a log entry. */
 const LIST_BYTES_MAX = 512 * 1024;
@@ -25,47 +25,47 @@ const LIST_BYTES_MAX = 512 * 1024;
 const LIST_LEVEL = 3;
 const VERSIONS_LEVEL = 8;
 /** Concurrency for individual puts, each of which waits for a quorum to write to disk. */
-const AT_A_TIME = 32;
+const CONCURRENCY = 32;
 
 /** An invalid job does not block the others. */
-export function putList(context: ApiContext, call: Call): Promise<Answer> {
-  return storeList(context, call, LIST_LEVEL, () => ({}));
+export function putList(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  return storeList(context, request, LIST_LEVEL, () => ({}));
 }
 
 /** Like `putList`, but rejects a job whose `modified_index` differs from the stored version. */
-export function applyList(context: ApiContext, call: Call): Promise<Answer> {
-  return storeList(context, call, VERSIONS_LEVEL, versionIn);
+export function applyList(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  return storeList(context, request, VERSIONS_LEVEL, versionIn);
 }
 
 async function storeList(
   context: ApiContext,
-  call: Call,
+  request: ApiRequest,
   level: number,
-  expecting: (document: Json) => Expecting,
-): Promise<Answer> {
-  const documents = readList(call);
+  expecting: (document: Json) => VersionCondition,
+): Promise<ApiResponse> {
+  const documents = readList(request);
   const answers: JsonOut[] = documents.map(() => null);
-  const wishes = new Map<number, Wish>();
-  for (const [place, document] of documents.entries()) {
+  const preparedJobs = new Map<number, PreparedJob>();
+  for (const [index, document] of documents.entries()) {
     try {
-      wishes.set(place, { ...(await wishOf(context, call, checkJson(document))), ...expecting(document) });
+      preparedJobs.set(index, { ...(await prepareJob(context, request, checkJson(document))), ...expecting(document) });
     } catch (error) {
-      answers[place] = writeRefusal(document, error);
+      answers[index] = writeRejectedJob(document, error);
     }
   }
-  const requestId = requestIdOf(context, call);
-  const isKnownToAll = context.backend.facts().level >= level;
+  const requestId = requestIdOf(context, request);
+  const isSupported = context.backend.facts().level >= level;
   // Submit batches in order, since parents precede their children.
-  for (let from = 0; from < documents.length; from += TOGETHER_MAX) {
-    const part = new Map([...wishes].filter(([place]) => place >= from && place < from + TOGETHER_MAX));
-    const list = { ...call, requestId: from === 0 ? requestId : sha256Hex(`${requestId} from ${from}`) };
-    const left = isKnownToAll ? await putTogether(context, list, part, answers) : part;
-    await putEach(context, { ...call, requestId }, left, answers);
+  for (let from = 0; from < documents.length; from += JOBS_PER_ENTRY_MAX) {
+    const part = new Map([...preparedJobs].filter(([index]) => index >= from && index < from + JOBS_PER_ENTRY_MAX));
+    const list = { ...request, requestId: from === 0 ? requestId : sha256Hex(`${requestId} from ${from}`) };
+    const left = isSupported ? await putBatch(context, list, part, answers) : part;
+    await putEach(context, { ...request, requestId }, left, answers);
   }
   return { status: 200, headers: {}, body: answers };
 }
 
-function versionIn(document: Json): Expecting {
+function versionIn(document: Json): VersionCondition {
   const { name, modified_index: version = null } = document as Readonly<Record<string, Json>>;
   if (version === null || (typeof version === 'number' && Number.isSafeInteger(version)))
     return { expectedIndex: version };
@@ -75,20 +75,20 @@ function versionIn(document: Json): Expecting {
 }
 
 /** Returns the list's documents, not yet validated. */
-export function readList({ body, ifMatch, ifNoneMatch }: Call): readonly Json[] {
+export function readList({ body, ifMatch, ifNoneMatch }: ApiRequest): readonly Json[] {
   if (ifMatch !== undefined || ifNoneMatch !== undefined)
     throw new CodedError('invalid', 'If-Match and If-None-Match apply to a single job: put the jobs individually');
-  if (body.byteLength > LIST_BYTES_MAX) throw tooMuch(`${body.byteLength} bytes`, LIST_BYTES_MAX);
+  if (body.byteLength > LIST_BYTES_MAX) throw listTooLarge(`${body.byteLength} bytes`, LIST_BYTES_MAX);
   const list = parseBody(body);
   if (!Array.isArray(list)) {
     const fault = { field: '', value: list, allowed: 'a JSON list of jobs', message: 'is not a list' };
     throw invalid('the body', [fault]);
   }
-  if (list.length > LIST_JOBS_MAX) throw tooMuch(`${list.length} jobs`, LIST_JOBS_MAX);
-  return withWrittenTexts({ value: list, text: decodeText(body, 'the body') }) as readonly Json[];
+  if (list.length > LIST_JOBS_MAX) throw listTooLarge(`${list.length} jobs`, LIST_JOBS_MAX);
+  return withRawTexts({ value: list, text: decodeText(body, 'the body') }) as readonly Json[];
 }
 
-function tooMuch(size: string, most: number): CodedError {
+function listTooLarge(size: string, most: number): CodedError {
   return new CodedError(
     'too-large',
     `the list has ${size}, but the limit is ${most} per request: split it into several requests`,
@@ -96,79 +96,82 @@ function tooMuch(size: string, most: number): CodedError {
 }
 
 /** Saves the jobs in one log entry. Returns those that must be saved individually. */
-async function putTogether(
+async function putBatch(
   context: ApiContext,
-  call: Call,
-  wishes: ReadonlyMap<number, Wish>,
+  request: ApiRequest,
+  preparedJobs: ReadonlyMap<number, PreparedJob>,
   answers: JsonOut[],
-): Promise<ReadonlyMap<number, Wish>> {
-  if (wishes.size === 0) return wishes;
-  const jobs = [...wishes.values()].map(wantedOf);
+): Promise<ReadonlyMap<number, PreparedJob>> {
+  if (preparedJobs.size === 0) return preparedJobs;
+  const jobs = [...preparedJobs.values()].map(wantedOf);
   let results: readonly JobResult[];
   try {
     // Hash the parsed jobs, since a retry gets its results in their order.
     const body = JSON.stringify(jobs);
-    results = done(await submit(context, call, { type: 'put-jobs', jobs }, { body }), 'jobs').jobs;
+    results = expectResult(await submit(context, request, { type: 'put-jobs', jobs }, { body }), 'jobs').jobs;
   } catch (error) {
     // The batch is too large, but individual jobs may fit.
-    if (hasCode(error, ['too-large', 'storage-low'])) return wishes;
+    if (hasCode(error, ['too-large', 'storage-low'])) return preparedJobs;
     throw error;
   }
-  const left = new Map<number, Wish>();
-  for (const [order, [place, wish]] of [...wishes].entries()) {
+  const left = new Map<number, PreparedJob>();
+  for (const [order, [index, prepared]] of [...preparedJobs].entries()) {
     const put = results[order] as JobResult;
-    if (put.type === 'job') answers[place] = writePut(context, wish, put);
-    else if (put.type === 'refused') answers[place] = writeRefusal(wish.job, await refusalOfPut(context, wish, put));
-    else left.set(place, wish);
+    if (put.type === 'job') answers[index] = writePut(context, prepared, put);
+    else if (put.type === 'refused')
+      answers[index] = writeRejectedJob(prepared.job, await putError(context, prepared, put));
+    else left.set(index, prepared);
   }
   return left;
 }
 
-function wantedOf({ job, runOnCreate, expectedIndex }: Wish): WantedJob {
+function wantedOf({ job, runOnCreate, expectedIndex }: PreparedJob): DesiredJob {
   return { job, runOnCreate, ...(expectedIndex === undefined ? {} : { expectedIndex }) };
 }
 
 /** Throws on an error that is not specific to one job: the rest would fail too, and a retry is idempotent. */
 async function putEach(
   context: ApiContext,
-  call: Call,
-  wishes: ReadonlyMap<number, Wish>,
+  request: ApiRequest,
+  preparedJobs: ReadonlyMap<number, PreparedJob>,
   answers: JsonOut[],
 ): Promise<void> {
-  let isOver = false;
-  const put = async (place: number, wish: Wish): Promise<void> => {
-    if (isOver) return;
+  let isAborted = false;
+  const put = async (index: number, prepared: PreparedJob): Promise<void> => {
+    if (isAborted) return;
     try {
-      const own = { ...call, requestId: sha256Hex(`${call.requestId} ${place}`) };
-      const { job, isNew } = await putAlone(context, own, wish, bodyOf(wish));
-      answers[place] = writePut(context, wish, { job, change: isNew ? 'created' : 'changed' });
+      const own = { ...request, requestId: sha256Hex(`${request.requestId} ${index}`) };
+      const { job, isNew } = await putSingle(context, own, prepared, bodyOf(prepared));
+      answers[index] = writePut(context, prepared, { job, change: isNew ? 'created' : 'changed' });
     } catch (error) {
-      isOver = !hasCode(error, OF_ONE_JOB);
-      if (isOver) throw error;
-      answers[place] = writeRefusal(wish.job, error);
+      isAborted = !hasCode(error, PER_JOB_ERRORS);
+      if (isAborted) throw error;
+      answers[index] = writeRejectedJob(prepared.job, error);
     }
   };
   /** The latest put for each job name. */
   const newest = new Map<string | undefined, Promise<void>>();
-  const next = wishes.entries();
+  const next = preparedJobs.entries();
   const lane = async (): Promise<void> => {
-    for (const [place, wish] of next) {
+    for (const [index, prepared] of next) {
       // Wait for the job's parents, and for an earlier put of the same name.
-      const before = Promise.all([...startsBy(wish.job).parents, wish.job.name].map((name) => newest.get(name)));
-      const putting = before.then(() => put(place, wish));
-      newest.set(wish.job.name, putting);
+      const before = Promise.all(
+        [...triggersOf(prepared.job).parents, prepared.job.name].map((name) => newest.get(name)),
+      );
+      const putting = before.then(() => put(index, prepared));
+      newest.set(prepared.job.name, putting);
       await putting;
     }
   };
-  await Promise.all(Array.from({ length: AT_A_TIME }, lane));
+  await Promise.all(Array.from({ length: CONCURRENCY }, lane));
 }
 
 /** The input of the body hash. Without an expected version it must stay as older builds computed it. */
-function bodyOf({ job, runOnCreate, expectedIndex }: Wish): string {
+function bodyOf({ job, runOnCreate, expectedIndex }: PreparedJob): string {
   return JSON.stringify(expectedIndex === undefined ? [job, runOnCreate] : [job, runOnCreate, expectedIndex]);
 }
 
-const OF_ONE_JOB: readonly ErrorCode[] = [
+const PER_JOB_ERRORS: readonly ErrorCode[] = [
   'invalid',
   'forbidden',
   'not-found',
@@ -184,16 +187,16 @@ function hasCode(error: unknown, codes: readonly ErrorCode[]): boolean {
 
 function writePut(
   { clock }: ApiContext,
-  wish: Wish,
+  prepared: PreparedJob,
   { job, change }: { readonly job: JobView; readonly change: JobChange },
 ): JsonOut {
-  const warnings = warningsOf(wish, job);
+  const warnings = warningsOf(prepared, job);
   const stored = writeJob(job, clock.now());
   return { name: job.job.name, outcome: change, ...(warnings.length === 0 ? {} : { warnings }), job: stored };
 }
 
 /** A rejected item, with the problem that a single put would return. */
-export function writeRefusal(document: unknown, error: unknown): JsonOut {
+export function writeRejectedJob(document: unknown, error: unknown): JsonOut {
   if (!(error instanceof CodedError)) throw error;
   const { code, message, faults } = error;
   const { name = null } = (document ?? {}) as { readonly name?: unknown };

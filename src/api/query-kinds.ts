@@ -3,17 +3,17 @@ import type { Schema } from '../base/shape.ts';
 import { parseDuration } from '../jobs/duration.ts';
 import { MISSED_KINDS, type MissedKind } from '../jobs/fire.ts';
 import { parseRunId } from '../jobs/ids.ts';
-import { readDay, readInstant, readInstantIn, type WallClock } from '../jobs/instant.ts';
+import { readInstant, readInstantIn, readRelativeDate, type WallClock } from '../jobs/instant.ts';
 import { previousInstant } from '../jobs/next.ts';
-import { parseRate, RATE, type Rate } from '../jobs/rate.ts';
+import { parseRate, RATE_SYNTAX, type Rate } from '../jobs/rate.ts';
 import type { RunState } from '../jobs/run.ts';
-import { RUN_KEY_BYTES_MAX, TERM_MS_MAX } from '../jobs/run-terms.ts';
+import { ENQUEUE_DELAY_MS_MAX, RUN_KEY_BYTES_MAX } from '../jobs/run-terms.ts';
 import { parseSchedule } from '../jobs/schedule.ts';
-import type { AuditPlace } from './backend/list-audit.ts';
-import { RUN_LISTS, type RunPlace } from './backend/run-place.ts';
+import type { AuditCursor } from './backend/list-audit.ts';
+import { RUN_LISTS, type RunCursor } from './backend/run-place.ts';
 import { RUN_STATES } from './rows/run-answers.ts';
 
-export interface QueryKind<Value> {
+export interface QueryParser<Value> {
   /** Describes the valid values in error messages. */
   readonly allowed: string;
   /** Returns undefined if the value is invalid. */
@@ -22,18 +22,18 @@ export interface QueryKind<Value> {
   readonly schema?: Schema;
 }
 
-export const plain: QueryKind<string> = { allowed: 'text', read: (text) => text };
+export const plain: QueryParser<string> = { allowed: 'text', read: (text) => text };
 /** Any string, lowercased. */
-export const anyWord: QueryKind<string> = { ...plain, read: (text) => text.toLowerCase() };
+export const anyWord: QueryParser<string> = { ...plain, read: (text) => text.toLowerCase() };
 
-export const wholeNumber: QueryKind<number> = {
+export const wholeNumber: QueryParser<number> = {
   allowed: 'a whole number, at least 0',
   read: (text) => (/^[0-9]{1,15}$/.test(text) ? Number(text) : undefined),
   schema: { type: 'integer', minimum: 0 },
 };
 
 /** A time without an offset is read in the zone of the given clock. */
-export const instant: QueryKind<(clock: WallClock) => number> = {
+export const instant: QueryParser<(clock: WallClock) => number> = {
   allowed: 'a time such as 2026-12-23 06:00 or 2026-12-23T06:00:00Z, or ms since 1970',
   read(text) {
     const atMs = wholeNumber.read(text) ?? readInstant(text) ?? undefined;
@@ -42,7 +42,7 @@ export const instant: QueryKind<(clock: WallClock) => number> = {
 };
 
 /** An instant, or a relative past time such as `90m`, `03:00` or `yesterday`. */
-export const past: QueryKind<(clock: WallClock) => number> = {
+export const past: QueryParser<(clock: WallClock) => number> = {
   allowed:
     'a time such as 2026-12-23 06:00 or 2026-12-23T06:00:00Z, ms since 1970, a duration ago such as 90m, the most recent ' +
     'time of day such as 03:00, or today, yesterday or yesterday 22:00',
@@ -52,7 +52,7 @@ export const past: QueryKind<(clock: WallClock) => number> = {
     const agoMs = parseDuration(text);
     if (agoMs !== undefined) return agoMs < 0 ? undefined : ({ nowMs }) => nowMs - agoMs;
     const match = TIME_OF_DAY.exec(text);
-    if (match === null) return readDay(text);
+    if (match === null) return readRelativeDate(text);
     const [, hour, minute, second = '0'] = match;
     const daily = parseSchedule(`${second} ${minute} ${hour} * * *`);
     if (daily.type === 'fault') return undefined;
@@ -64,7 +64,7 @@ const TIME_OF_DAY = /^(\d{1,2}):(\d\d)(?::(\d\d))?$/;
 
 export const yesOrNo = oneOf('true', 'false');
 
-export function numberUpTo(high: number, low = 1): QueryKind<number> {
+export function numberUpTo(high: number, low = 1): QueryParser<number> {
   const allowed = `a whole number from ${low} to ${high}`;
   return {
     allowed,
@@ -74,7 +74,7 @@ export function numberUpTo(high: number, low = 1): QueryKind<number> {
   };
 }
 
-export function oneOf<Word extends string>(...words: readonly Word[]): QueryKind<Word> {
+export function oneOf<Word extends string>(...words: readonly Word[]): QueryParser<Word> {
   return {
     allowed: words.join(', '),
     read: (text) => wordIn(words, text),
@@ -89,7 +89,7 @@ function wordIn<Word extends string>(words: readonly Word[], text: string): Word
 
 const DAY_MS = 86_400_000;
 
-export const durationUpToDay: QueryKind<number> = {
+export const durationUpToDay: QueryParser<number> = {
   allowed: 'a duration above 0s, at most 24h, such as 90s',
   read: (text) => readWait(text, DAY_MS),
 };
@@ -100,22 +100,22 @@ export function readWait(text: string, maxMs: number): number | undefined {
 }
 
 /** Many proxies time out after a minute of silence. */
-const LOOK_WAIT_MAX_MS = 50_000;
+const LONG_POLL_MAX_MS = 50_000;
 
-export const shortWait: QueryKind<number> = {
+export const shortWait: QueryParser<number> = {
   allowed: 'a duration above 0s, at most 50s; poll again to wait longer',
-  read: (text) => readWait(text, LOOK_WAIT_MAX_MS),
+  read: (text) => readWait(text, LONG_POLL_MAX_MS),
 };
 
 /** A flag that is set by being present, as in Dkron. See `isPresent`. */
-export const presence: QueryKind<string> = plain;
+export const presence: QueryParser<string> = plain;
 
-export const fireCursor: QueryKind<string> = {
+export const fireCursor: QueryParser<string> = {
   allowed: 'the `next` of an earlier response',
   read: (text) => (wholeNumber.read(text) === undefined ? undefined : text),
 };
 
-export const missedKinds: QueryKind<readonly MissedKind[]> = {
+export const missedKinds: QueryParser<readonly MissedKind[]> = {
   allowed: `one or more of ${MISSED_KINDS.join(', ')}, separated by commas`,
   read(text) {
     const kinds = text.split(',').map((kind) => wordIn(MISSED_KINDS, kind));
@@ -123,7 +123,7 @@ export const missedKinds: QueryKind<readonly MissedKind[]> = {
   },
 };
 
-export const runStates: QueryKind<readonly RunState[]> = {
+export const runStates: QueryParser<readonly RunState[]> = {
   allowed: `one or more of ${RUN_STATES.join(', ')}, separated by commas`,
   read(text) {
     const states = text.split(',').map((state) => wordIn(RUN_STATES, state));
@@ -131,24 +131,24 @@ export const runStates: QueryKind<readonly RunState[]> = {
   },
 };
 
-export const runId: QueryKind<string> = {
+export const runId: QueryParser<string> = {
   allowed: 'the id of a run',
   read: (text) => (parseRunId(text) === undefined ? undefined : text),
 };
 
-export const runCursor: QueryKind<RunPlace> = {
+export const runCursor: QueryParser<RunCursor> = {
   allowed: 'the `next` of an earlier response',
   read(text) {
     const [list, at = '', run = '', ...others] = text.split('.');
     const known = RUN_LISTS.find((name) => name === list);
     if (known === undefined || !/^[0-9]{15}$/.test(at) || others.length > 0) return undefined;
     // Key and batch rows are stored among delayed runs, and a page can end on one.
-    const isPlace = known === 'delayed' ? /^[0-9a-z-]{2,80}$/.test(run) : parseRunId(run) !== undefined;
-    return isPlace ? { list: known, at, run } : undefined;
+    const isValid = known === 'delayed' ? /^[0-9a-z-]{2,80}$/.test(run) : parseRunId(run) !== undefined;
+    return isValid ? { list: known, at, run } : undefined;
   },
 };
 
-export const auditCursor: QueryKind<AuditPlace> = {
+export const auditCursor: QueryParser<AuditCursor> = {
   allowed: 'the `next` of an earlier response',
   read(text) {
     const [change, run, refusal, ...others] = text.split('.').map((number) => wholeNumber.read(number));
@@ -157,16 +157,16 @@ export const auditCursor: QueryKind<AuditPlace> = {
   },
 };
 
-export function writeAuditPlace({ change, run, refusal }: AuditPlace): string {
+export function writeAuditCursor({ change, run, refusal }: AuditCursor): string {
   return [change, run, refusal].join('.');
 }
 
 /** The ID of a run's final event. */
 export const LOGS_END = 'end';
-export type LogPlaces = ReadonlyMap<string, number | 'end'>;
+export type LogOffsets = ReadonlyMap<string, number | 'end'>;
 
 /** Offsets already read, by target and attempt: `0-1:512,1-1:end`. */
-export const logPlaces: QueryKind<LogPlaces | typeof LOGS_END> = {
+export const logOffsets: QueryParser<LogOffsets | typeof LOGS_END> = {
   allowed: 'the id of an event, such as 0-1:512',
   read(text) {
     if (text === LOGS_END) return LOGS_END;
@@ -179,33 +179,33 @@ export const logPlaces: QueryKind<LogPlaces | typeof LOGS_END> = {
 const TARGETS_MAX = 1_000;
 const targets = numberUpTo(TARGETS_MAX);
 
-export const targetsOrAll: QueryKind<number | 'all'> = {
+export const targetsOrAll: QueryParser<number | 'all'> = {
   allowed: `all, or 1 to ${TARGETS_MAX}`,
   read: (text) => (text.toLowerCase() === 'all' ? 'all' : targets.read(text)),
 };
 
-export const upToYears: QueryKind<number> = {
+export const upToYears: QueryParser<number> = {
   allowed: 'a duration of at most ten years, such as 10m or 30d',
   read(text) {
     const ms = parseDuration(text);
-    return ms !== undefined && ms <= TERM_MS_MAX ? ms : undefined;
+    return ms !== undefined && ms <= ENQUEUE_DELAY_MS_MAX ? ms : undefined;
   },
 };
 
-export const runKey: QueryKind<string> = {
+export const runKey: QueryParser<string> = {
   allowed: `a string of at most ${RUN_KEY_BYTES_MAX} bytes`,
   read: (text) => (Buffer.byteLength(text) <= RUN_KEY_BYTES_MAX ? text : undefined),
 };
 
 /** Null means no rate limit. */
-export const rate: QueryKind<Rate | null> = {
-  allowed: `${RATE}, or none`,
+export const rate: QueryParser<Rate | null> = {
+  allowed: `${RATE_SYNTAX}, or none`,
   read: (text) => (text.trim().toLowerCase() === 'none' ? null : parseRate(text)),
 };
 
 const HOUR_MS = 3_600_000;
 
-export const longDuration: QueryKind<number> = {
+export const longDuration: QueryParser<number> = {
   allowed: 'a duration such as 90d or 9600h, at least 1h',
   read(text) {
     const ms = parseDuration(text) ?? 0;

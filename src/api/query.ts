@@ -1,8 +1,8 @@
 /** Parses request queries: the URL query string over HTTP, or the fields of a JSON object over NATS. */
-import type { CodedError, Fault } from '../base/errors.ts';
-import { kindOf } from '../jobs/field-kinds.ts';
+import type { CodedError, ValidationError } from '../base/errors.ts';
+import { describeJsonType } from '../jobs/field-kinds.ts';
 import { type WallClock, writeInstantIn } from '../jobs/instant.ts';
-import { readEnd, UNTIL } from '../jobs/pause.ts';
+import { readEndTime, UNTIL_SYNTAX } from '../jobs/pause.ts';
 import type { LimitChange } from '../jobs/shared-limit.ts';
 import type { ZoneTable } from '../jobs/zone.ts';
 import type { ExecutionOrder } from './backend/list-executions.ts';
@@ -10,9 +10,9 @@ import type { JobFilter } from './backend/list-jobs.ts';
 import type { FireRange } from './backend/read-fires.ts';
 import type { Query } from './call.ts';
 import { shorten, shortenValue } from './json-text.ts';
-import { OPERATIONS, QUERY_EVERYWHERE } from './operation-table.ts';
-import { FAULTS_MAX, invalid } from './problem.ts';
-import { LOGS_END, type LogPlaces, type QueryKind } from './query-kinds.ts';
+import { COMMON_QUERY, OPERATIONS } from './operation-table.ts';
+import { invalid, VALIDATION_ERRORS_MAX } from './problem.ts';
+import { LOGS_END, type LogOffsets, type QueryParser } from './query-kinds.ts';
 import { FIRES_MAX } from './rows/jobs.ts';
 import type { MapParam, PAGE } from './rows/row.ts';
 
@@ -62,7 +62,7 @@ export function readExecutionsQuery(query: Query): ExecutionOrder & { readonly o
 
 /** Whether the read must see every write that any server has acknowledged. */
 export function isConsistent(query: Query): boolean {
-  return query['consistent'] !== undefined && readFields(QUERY_EVERYWHERE, query).consistent === 'true';
+  return query['consistent'] !== undefined && readFields(COMMON_QUERY, query).consistent === 'true';
 }
 
 const SERVER = {
@@ -76,7 +76,7 @@ export function readServerQuery(
   { needsName = true } = {},
 ) {
   const { learner, with: other = null, to = null } = readFields(SERVER, query);
-  if (needsName && name === '') throw fault('name', '', 'the name of a server', 'is missing');
+  if (needsName && name === '') throw invalidField('name', '', 'the name of a server', 'is missing');
   return { name, isLearner: learner === 'true', with: other, to };
 }
 
@@ -84,7 +84,7 @@ export function readFiresQuery(query: Query, clock: WallClock): FireRange {
   const { to, from, ...page } = readFields(OPERATIONS.fires.query, query);
   const toMs = to?.(clock) ?? clock.nowMs;
   const fromMs = from?.(clock) ?? toMs - DAY_MS;
-  if (fromMs > toMs) throw fault('from', query['from'], "a time before 'to'", "is later than 'to'");
+  if (fromMs > toMs) throw invalidField('from', query['from'], "a time before 'to'", "is later than 'to'");
   return { fromMs, toMs, limit: page.limit ?? FIRES_MAX, cursor: page.cursor ?? null };
 }
 
@@ -106,26 +106,26 @@ export function readRunQuery(query: Query) {
 export function readLimitChange(query: Query): Omit<LimitChange, 'name'> {
   const { query: kinds } = OPERATIONS['limit-set'];
   const change = readFields(kinds, query);
-  if (Object.keys(change).length === 0) throw fault('units', '', kinds.units.allowed, 'is missing');
+  if (Object.keys(change).length === 0) throw invalidField('units', '', kinds.units.allowed, 'is missing');
   return change;
 }
 
 export interface LogsQuery {
   readonly isFollowing: boolean;
   /** Offsets already read, by target and attempt. */
-  readonly from: LogPlaces;
+  readonly from: LogOffsets;
   /** The client has already read the final event. */
   readonly isOver: boolean;
   /** Node name or ID; null for all nodes. */
   readonly node: string | null;
 }
 
-const NO_PLACES: LogPlaces = new Map();
+const NO_OFFSETS: LogOffsets = new Map();
 
 export function readLogsQuery(query: Query): LogsQuery {
-  const { follow, from = NO_PLACES, node = null } = readFields(OPERATIONS.logs.query, query);
+  const { follow, from = NO_OFFSETS, node = null } = readFields(OPERATIONS.logs.query, query);
   const isOver = from === LOGS_END;
-  return { isFollowing: follow === 'true', from: isOver ? NO_PLACES : from, isOver, node };
+  return { isFollowing: follow === 'true', from: isOver ? NO_OFFSETS : from, isOver, node };
 }
 
 /** `job` is null for all jobs. */
@@ -134,14 +134,14 @@ export function readEventsQuery(query: Query): { readonly job: string | null } {
   return { job };
 }
 
-type Fields<Kinds> = { readonly [Key in keyof Kinds]?: Kinds[Key] extends QueryKind<infer Value> ? Value : never };
+type Fields<Kinds> = { readonly [Key in keyof Kinds]?: Kinds[Key] extends QueryParser<infer Value> ? Value : never };
 
-export function readFields<Kinds extends Readonly<Record<string, QueryKind<unknown> | MapParam>>>(
+export function readFields<Kinds extends Readonly<Record<string, QueryParser<unknown> | MapParam>>>(
   kinds: Kinds,
   query: Query,
 ): Fields<Kinds> {
   const fields: Record<string, unknown> = {};
-  const faults: Fault[] = [];
+  const faults: ValidationError[] = [];
   for (const [field, kind] of Object.entries(kinds)) {
     if ('isMap' in kind) continue;
     const { allowed, read } = kind;
@@ -149,11 +149,11 @@ export function readFields<Kinds extends Readonly<Record<string, QueryKind<unkno
     // An empty value counts as absent, like an empty form field.
     if (given === undefined || given === null || given === '') continue;
     const value = typeof given === 'string' ? read(given) : undefined;
-    const message = typeof given === 'string' ? 'is not allowed' : `is ${kindOf(given)}`;
+    const message = typeof given === 'string' ? 'is not allowed' : `is ${describeJsonType(given)}`;
     if (value === undefined) faults.push({ field, value: shortenValue(given), allowed, message });
     else fields[field] = value;
   }
-  if (faults.length > 0) throw invalid('', faults.slice(0, FAULTS_MAX));
+  if (faults.length > 0) throw invalid('', faults.slice(0, VALIDATION_ERRORS_MAX));
   return fields as Fields<Kinds>;
 }
 
@@ -179,7 +179,7 @@ function emptyFilter(field: string, value: string | null, allowed: readonly stri
 export function readMetadata(query: Query): Record<string, string> {
   const { metadata: map = null } = query;
   if (map !== null && (typeof map !== 'object' || Array.isArray(map)))
-    throw fault('metadata', map, 'metadata[key]=value', 'is not allowed');
+    throw invalidField('metadata', map, 'metadata[key]=value', 'is not allowed');
   const inAddress = Object.keys(query).flatMap((name) => {
     const key = /^metadata\[(.+)\]$/s.exec(name)?.[1];
     return key === undefined ? [] : [[key, query[name]] as const];
@@ -188,21 +188,21 @@ export function readMetadata(query: Query): Record<string, string> {
   const metadata: Record<string, string> = Object.create(null) as Record<string, string>;
   for (const [key, given] of [...Object.entries(map ?? {}), ...inAddress]) {
     const value = asText(given);
-    if (typeof value !== 'string') throw fault(`metadata.${key}`, given, 'a string', 'is not allowed');
+    if (typeof value !== 'string') throw invalidField(`metadata.${key}`, given, 'a string', 'is not allowed');
     metadata[key] = value;
   }
   return metadata;
 }
 
-export function fault(field: string, value: unknown, allowed: string, message: string): CodedError {
+export function invalidField(field: string, value: unknown, allowed: string, message: string): CodedError {
   return invalid('', [{ field: shorten(field, 80), value: shortenValue(value), allowed, message }]);
 }
 
 /** Throws if the time is invalid or more than `graceMs` in the past. */
-export function readToCome(field: string, text: string, clock: WallClock, graceMs = 0): number {
-  const atMs = readEnd(text, clock);
-  if (atMs === undefined) throw fault(field, text, UNTIL, 'cannot be read as a time');
-  if (atMs <= clock.nowMs - graceMs) throw fault(field, text, UNTIL, hasPassed(atMs, clock.zone));
+export function readFutureTime(field: string, text: string, clock: WallClock, graceMs = 0): number {
+  const atMs = readEndTime(text, clock);
+  if (atMs === undefined) throw invalidField(field, text, UNTIL_SYNTAX, 'cannot be read as a time');
+  if (atMs <= clock.nowMs - graceMs) throw invalidField(field, text, UNTIL_SYNTAX, hasPassed(atMs, clock.zone));
   return atMs;
 }
 

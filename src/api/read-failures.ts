@@ -1,19 +1,19 @@
 /** Handlers that report recent failed runs and missed scheduled times, grouped by job. */
-import { counted } from '../base/counted.ts';
+import { pluralize } from '../base/counted.ts';
 import { type WallClock, writeInstant } from '../jobs/instant.ts';
-import { missWords } from '../jobs/lack-words.ts';
-import { isOver } from '../jobs/pause.ts';
-import { startsBy } from '../jobs/starts-by.ts';
+import { describeMiss } from '../jobs/lack-words.ts';
+import { hasPauseEnded } from '../jobs/pause.ts';
+import { triggersOf } from '../jobs/starts-by.ts';
 import { runView } from '../scheduler/state/reader.ts';
 import type { JobView } from '../scheduler/state/views.ts';
 import type { FailureFilter, JobFailures } from './backend/list-failures.ts';
 import {
-  type Answer,
   type ApiContext,
-  type Call,
-  clockIn,
+  type ApiRequest,
+  type ApiResponse,
   indexHeader,
   type Query,
+  wallClockIn,
   warningHeader,
   withWarnings,
 } from './call.ts';
@@ -22,26 +22,26 @@ import type { JsonOut } from './json-text.ts';
 import { OPERATIONS } from './operation-table.ts';
 import { lastLine } from './output-text.ts';
 import { unknownJob } from './problem.ts';
-import { fault, readFields, readJobsQuery, readMetadata } from './query.ts';
-import { RunWords } from './run-words.ts';
+import { invalidField, readFields, readJobsQuery, readMetadata } from './query.ts';
+import { RunExplainer } from './run-words.ts';
 import { writeInstantOrNull } from './views-json.ts';
 
 const DAY_MS = 86_400_000;
 
-export async function readFailures(context: ApiContext, call: Call): Promise<Answer> {
-  const filter = readFailuresQuery(call.query, clockIn(context));
+export async function readFailures(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const filter = readFailuresQuery(request.query, wallClockIn(context));
   const { items, isCut, index } = await context.backend.failures(filter);
   const warnings = isCut
-    ? [`the list ends after ${counted(items.length, 'job')}: there may be more with failures`]
+    ? [`the list ends after ${pluralize(items.length, 'job')}: there may be more with failures`]
     : [];
-  const words = new RunWords(
+  const words = new RunExplainer(
     context,
     items.map(({ view }) => view),
   );
   const reasons = await Promise.all(items.map((item) => reasonOf(context, words, item)));
   const body = {
     since: writeInstant(filter.sinceMs),
-    items: items.map((item, place) => writeFailures(item, reasons[place] ?? '', filter.nowMs)),
+    items: items.map((item, position) => writeFailures(item, reasons[position] ?? '', filter.nowMs)),
     is_cut: isCut,
   };
   return { status: 200, headers: { ...indexHeader(index), ...warningHeader(warnings) }, body };
@@ -82,7 +82,7 @@ function writeFailures(item: JobFailures, reason: string, nowMs: number): JsonOu
   };
 }
 
-async function reasonOf({ backend }: ApiContext, words: RunWords, item: JobFailures): Promise<string> {
+async function reasonOf({ backend }: ApiContext, words: RunExplainer, item: JobFailures): Promise<string> {
   const { view, run, execution, missReason, lastMs } = item;
   const name = view.job.name;
   if (missReason === '') {
@@ -91,52 +91,58 @@ async function reasonOf({ backend }: ApiContext, words: RunWords, item: JobFailu
   }
   // The run of a missed time records which nodes were available.
   const missed = run ?? (missReason === 'no-target' ? (await backend.nominalTime(name, lastMs))?.run?.run : undefined);
-  return missWords(missReason, await words.lacking({ ...missed, job: name, state: 'missed', reason: missReason }));
+  return describeMiss(missReason, await words.lacking({ ...missed, job: name, state: 'missed', reason: missReason }));
 }
 
-const STRETCHES = 100;
+const RANGES_DEFAULT = 100;
 const JOBS_MAX = 1_000;
 /** Jobs read per batch before yielding to other requests. */
-const JOBS_PER_TURN = 10;
+const JOBS_PER_BATCH = 10;
 
-export async function readMissedTimes(context: ApiContext, call: Call): Promise<Answer> {
-  if (call.name !== '') {
-    const found = await context.backend.job(call.name);
-    if (found === undefined) throw unknownJob(call.name);
+export async function readMissedTimes(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  if (request.name !== '') {
+    const found = await context.backend.job(request.name);
+    if (found === undefined) throw unknownJob(request.name);
     return {
       status: 200,
       headers: indexHeader(found.index),
-      body: await linesOf(context, call, [found.job], found.job.zone),
+      body: await missedTimesByJob(context, request, [found.job], found.job.zone),
     };
   }
-  const { filter, warnings } = readJobsQuery(call.query, context.clock.now());
+  const { filter, warnings } = readJobsQuery(request.query, context.clock.now());
   const end = Math.min(filter.end ?? Number.POSITIVE_INFINITY, filter.start + JOBS_MAX);
   const { items, total, index } = await context.backend.jobs({ ...filter, end });
   const headers = { 'X-Total-Count': String(total), ...indexHeader(index) };
-  return withWarnings({ status: 200, headers, body: await linesOf(context, call, items) }, warnings);
+  return withWarnings({ status: 200, headers, body: await missedTimesByJob(context, request, items) }, warnings);
 }
 
-async function linesOf(
+async function missedTimesByJob(
   context: ApiContext,
-  { query }: Call,
+  { query }: ApiRequest,
   jobs: readonly JobView[],
   zone?: string,
 ): Promise<JsonOut[]> {
-  const clock = clockIn(context, zone);
-  const { from, to, also = [], limit = STRETCHES, times: timesMax = 0 } = readFields(OPERATIONS.missed.query, query);
+  const clock = wallClockIn(context, zone);
+  const {
+    from,
+    to,
+    also = [],
+    limit = RANGES_DEFAULT,
+    times: timesMax = 0,
+  } = readFields(OPERATIONS.missed.query, query);
   const toMs = to?.(clock) ?? clock.nowMs;
   const fromMs = from?.(clock) ?? toMs - DAY_MS;
-  if (fromMs > toMs) throw fault('from', query['from'], "a time before 'to'", "is later than 'to'");
-  const lineOf = async ({ job, zone, paused }: JobView): Promise<readonly JsonOut[]> => {
+  if (fromMs > toMs) throw invalidField('from', query['from'], "a time before 'to'", "is later than 'to'");
+  const missedTimesOf = async ({ job, zone, paused }: JobView): Promise<readonly JsonOut[]> => {
     const found = await context.backend.missed(job.name, { fromMs, toMs, also, timesMax });
     if (found === undefined) return [];
     const { stretches, times, others, lackingParents } = found;
-    const count = stretches.reduce((sum, stretch) => sum + stretch.count, 0);
+    const count = stretches.reduce((sum, range) => sum + range.count, 0);
     if (count + others.paused + others.restored + others.skipped === 0) return [];
-    const shown = stretches.slice(0, limit).map(({ firstMs, lastMs, ...stretch }) => ({
+    const shown = stretches.slice(0, limit).map(({ firstMs, lastMs, ...range }) => ({
       first: writeInstant(firstMs),
       last: writeInstant(lastMs),
-      ...stretch,
+      ...range,
     }));
     const [newest, oldest] = [stretches[0], stretches.at(-1)];
     return [
@@ -144,9 +150,9 @@ async function linesOf(
         job: job.name,
         zone,
         parent_job: job.parentJob,
-        parents: [...startsBy(job).parents],
+        parents: [...triggersOf(job).parents],
         lacking_parents: [...lackingParents],
-        paused: paused && !isOver(paused, clock.nowMs) ? writePause(paused) : null,
+        paused: paused && !hasPauseEnded(paused, clock.nowMs) ? writePause(paused) : null,
         count,
         first: writeInstantOrNull(oldest?.firstMs ?? null),
         last: writeInstantOrNull(newest?.lastMs ?? null),
@@ -157,8 +163,8 @@ async function linesOf(
     ];
   };
   const lines: JsonOut[] = [];
-  for (let at = 0; at < jobs.length; at += JOBS_PER_TURN) {
-    const some = await Promise.all(jobs.slice(at, at + JOBS_PER_TURN).map(lineOf));
+  for (let at = 0; at < jobs.length; at += JOBS_PER_BATCH) {
+    const some = await Promise.all(jobs.slice(at, at + JOBS_PER_BATCH).map(missedTimesOf));
     lines.push(...some.flat());
   }
   return lines;

@@ -1,20 +1,20 @@
 /** Handlers that read runs and executions. */
 
-import { counted } from '../base/counted.ts';
+import { pluralize } from '../base/counted.ts';
 import { CodedError } from '../base/errors.ts';
 import type { WallClock } from '../jobs/instant.ts';
-import { tellingAttempt } from '../jobs/outcome-words.ts';
+import { decisiveAttempt } from '../jobs/outcome-words.ts';
 import type { FinishedRun } from '../scheduler/state/intent.ts';
 import type { ExecutionView } from '../scheduler/state/views.ts';
 import { LIST_MAX } from './backend/list-executions.ts';
 import type { RunFilter } from './backend/list-runs.ts';
-import type { RunPlace } from './backend/run-place.ts';
+import type { RunCursor } from './backend/run-place.ts';
 import {
-  type Answer,
   type ApiContext,
-  type Call,
-  clockOf,
+  type ApiRequest,
+  type ApiResponse,
   indexHeader,
+  jobWallClock,
   pageHeaders,
   type Query,
   warningHeader,
@@ -23,12 +23,12 @@ import {
 import type { JsonOut } from './json-text.ts';
 import { OPERATIONS } from './operation-table.ts';
 import { quotedName, unknownJob } from './problem.ts';
-import { fault, readExecutionsQuery, readFields, readMetadata } from './query.ts';
-import { ARRIVAL_MS, readOpenOutputs, readOutputs } from './read-output.ts';
-import { RunWords } from './run-words.ts';
-import { writeExecution, writeGiven, writeInstantOrNull, writeListedRun, writeRun } from './views-json.ts';
+import { invalidField, readExecutionsQuery, readFields, readMetadata } from './query.ts';
+import { ARRIVAL_MS, readActiveOutputs, readOutputs } from './read-output.ts';
+import { RunExplainer } from './run-words.ts';
+import { writeExecution, writeInstantOrNull, writeListedRun, writeOverrides, writeRun } from './views-json.ts';
 
-export const READS = {
+export const RUN_READ_HANDLERS = {
   'run-get': getRun,
   runs: listRuns,
   'run-list': listAllRuns,
@@ -38,77 +38,77 @@ export const READS = {
 };
 
 /** With `wait`, first waits for the run to finish. */
-async function getRun(context: ApiContext, call: Call): Promise<Answer> {
+async function getRun(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend } = context;
-  const waitMs = readRunWait(call.query);
-  const ended = waitMs === null ? undefined : await whileWaiting(context, () => backend.untilEnded(call.id, waitMs));
-  const found = ended ?? (await backend.run(call.id));
-  if (found === undefined || (call.name !== '' && found.run.job !== call.name)) {
-    const whose = call.name === '' ? 'there is' : `job ${quotedName(call.name)} has`;
-    throw new CodedError('not-found', `${whose} no run ${quotedName(call.id)}`);
+  const waitMs = readRunWait(request.query);
+  const ended = waitMs === null ? undefined : await whileWaiting(context, () => backend.untilEnded(request.id, waitMs));
+  const found = ended ?? (await backend.run(request.id));
+  if (found === undefined || (request.name !== '' && found.run.job !== request.name)) {
+    const whose = request.name === '' ? 'there is' : `job ${quotedName(request.name)} has`;
+    throw new CodedError('not-found', `${whose} no run ${quotedName(request.id)}`);
   }
   const executions = await writeExecutions(context, found.executions, null, ended && ARRIVAL_MS);
   const next_try_at = writeInstantOrNull(found.nextTryMs ?? null);
-  const telling = tellingAttempt(found.executions, ({ state }) => state);
-  const explanation = await new RunWords(context).fields({ run: found.run, telling });
+  const telling = decisiveAttempt(found.executions, ({ state }) => state);
+  const explanation = await new RunExplainer(context).fields({ run: found.run, telling });
   return {
     status: 200,
     headers: indexHeader(found.index),
     body: {
       ...writeRun(found.run),
       ...explanation,
-      ...writeGiven(found.run),
+      ...writeOverrides(found.run),
       next_try_at,
       executions,
     },
   };
 }
 
-async function listAllRuns(context: ApiContext, call: Call): Promise<Answer> {
-  const filter = readRunsQuery(call.query, await clockOf(context, call.query['job']));
+async function listAllRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const filter = readRunsQuery(request.query, await jobWallClock(context, request.query['job']));
   const page = await context.backend.allRuns(filter);
   if (page === undefined) throw unknownJob(filter.job ?? '');
-  const next = page.next === null ? null : writeRunPlace(page.next);
+  const next = page.next === null ? null : writeRunCursor(page.next);
   const warnings =
     page.isCut === true
-      ? [`the list ends after ${counted(page.items.length, 'job')}: more jobs may have matching runs`]
+      ? [`the list ends after ${pluralize(page.items.length, 'job')}: more jobs may have matching runs`]
       : [];
   const headers = { ...indexHeader(page.index), ...warningHeader(warnings) };
-  const words = new RunWords(context);
+  const words = new RunExplainer(context);
   const items = await Promise.all(page.items.map(async (item) => writeListedRun(item, await words.fields(item))));
   return { status: 200, headers, body: { items, next } };
 }
 
-async function listRuns(context: ApiContext, call: Call): Promise<Answer> {
-  const { start, end } = readExecutionsQuery({ _start: call.query['_start'], _end: call.query['_end'] });
-  const page = await context.backend.runs(call.name);
-  if (page === undefined) throw unknownJob(call.name);
-  const headers = { ...pageHeaders(page), ...cutWarning(page, 'runs') };
+async function listRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { start, end } = readExecutionsQuery({ _start: request.query['_start'], _end: request.query['_end'] });
+  const page = await context.backend.runs(request.name);
+  if (page === undefined) throw unknownJob(request.name);
+  const headers = { ...pageHeaders(page), ...truncationWarning(page, 'runs') };
   return { status: 200, headers, body: page.items.slice(start, end ?? undefined).map(writeRun) };
 }
 
-async function listExecutions(context: ApiContext, call: Call): Promise<Answer> {
-  const { outputBytesMax, ...order } = readExecutionsQuery(call.query);
-  const page = await context.backend.executions(call.name, order);
-  if (page === undefined) throw unknownJob(call.name);
+async function listExecutions(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { outputBytesMax, ...order } = readExecutionsQuery(request.query);
+  const page = await context.backend.executions(request.name, order);
+  if (page === undefined) throw unknownJob(request.name);
   const outputs = await readOutputs(context, page.items, outputBytesMax);
   const body = outputs.map(({ view, output }) => writeExecution(view, output, 'listed'));
-  const headers = { ...pageHeaders(page), ...cutWarning(page, 'executions') };
+  const headers = { ...pageHeaders(page), ...truncationWarning(page, 'executions') };
   return { status: 200, headers, body };
 }
 
-async function getExecution(context: ApiContext, call: Call): Promise<Answer> {
-  const { outputBytesMax } = readExecutionsQuery(call.query);
-  const found = await context.backend.execution(call.name, call.id);
+async function getExecution(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { outputBytesMax } = readExecutionsQuery(request.query);
+  const found = await context.backend.execution(request.name, request.id);
   if (found === undefined)
-    throw new CodedError('not-found', `job ${quotedName(call.name)} has no execution ${quotedName(call.id)}`);
+    throw new CodedError('not-found', `job ${quotedName(request.name)} has no execution ${quotedName(request.id)}`);
   const [body = null] = await writeExecutions(context, [found], outputBytesMax);
   return { status: 200, headers: indexHeader(found.index), body };
 }
 
-async function listBusy(context: ApiContext, _call: Call): Promise<Answer> {
+async function listBusy(context: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
   const page = await context.backend.busy();
-  const outputs = await readOpenOutputs(context, page.items);
+  const outputs = await readActiveOutputs(context, page.items);
   const body = outputs.map(({ view, output }) => writeExecution(view, output));
   return { status: 200, headers: pageHeaders(page), body };
 }
@@ -129,7 +129,7 @@ async function writeExecutions(
   return outputs.map(({ view, output }) => writeExecution(view, output));
 }
 
-function cutWarning(page: { readonly isCut?: boolean }, what: string): Record<string, string> {
+function truncationWarning(page: { readonly isCut?: boolean }, what: string): Record<string, string> {
   return warningHeader(page.isCut === true ? [`only the newest ${LIST_MAX} ${what} are listed: there are more`] : []);
 }
 
@@ -140,13 +140,13 @@ export function readRunsQuery(query: Query, clock: WallClock): RunFilter {
   const { state: states = null, job = null, q: text = '', node = null, limit = RUNS_DEFAULT, cursor = null } = fields;
   const [sinceMs, untilMs] = [since?.(clock) ?? null, until?.(clock) ?? null];
   if (sinceMs !== null && untilMs !== null && sinceMs > untilMs)
-    throw fault('since', query['since'], "a time before 'until'", "is later than 'until'");
+    throw invalidField('since', query['since'], "a time before 'until'", "is later than 'until'");
   const isByJob = group === 'job';
   const own = key === undefined ? {} : { key };
   return { ...own, states, sinceMs, untilMs, job, text, node, metadata: readMetadata(query), isByJob, limit, cursor };
 }
 
-export function writeRunPlace({ list, at, run }: RunPlace): string {
+export function writeRunCursor({ list, at, run }: RunCursor): string {
   return [list, at, run].join('.');
 }
 

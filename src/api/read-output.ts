@@ -5,7 +5,7 @@ import { continuationBytes } from '../base/text.ts';
 import type { Clock } from '../base/time.ts';
 import { FINISH_TAIL_BYTES } from '../executors/results/finishes.ts';
 import type { ExecutionView } from '../scheduler/state/views.ts';
-import { askOpen } from './ask-open.ts';
+import { fetchLiveStatus } from './ask-open.ts';
 import type { OutputSearch } from './backend/backend.ts';
 import type { ApiContext } from './call.ts';
 import { withEndingLine } from './output-text.ts';
@@ -37,13 +37,13 @@ export async function readOutputs(
     const tailBytes = Buffer.byteLength(outputTail, 'utf8');
     return { tailBytes, wantedBytes: Math.min(wantedMax, Math.max(tailBytes, storedBytes)) };
   });
-  const shares = shareOutput(sizes, ANSWER_BYTES_MAX);
+  const shares = allocateOutputBytes(sizes, ANSWER_BYTES_MAX);
   const searchNow = searchFrom(context.clock, waitMs);
-  const said = await askOpen(context, views);
+  const statuses = await fetchLiveStatus(context, views);
   const read: WithOutput[] = [];
   for (const [index, view] of views.entries()) {
     const output = await readOutput(context, view, shares[index] ?? 0, searchNow);
-    read.push({ view, output: { ...withEnding(view, output, bytesMax), ...said.get(view.id) } });
+    read.push({ view, output: { ...withEnding(view, output, bytesMax), ...statuses.get(view.id) } });
   }
   return read;
 }
@@ -57,12 +57,12 @@ function withEnding({ state, reason }: ExecutionView, output: OutputText, bytesM
 }
 
 /** For active executions, whose output is not stored yet. */
-export async function readOpenOutputs(
+export async function readActiveOutputs(
   context: ApiContext,
   views: readonly ExecutionView[],
 ): Promise<readonly WithOutput[]> {
-  const said = await askOpen(context, views);
-  return views.map((view) => ({ view, output: { ...tailOf(view), ...said.get(view.id) } }));
+  const statuses = await fetchLiveStatus(context, views);
+  return views.map((view) => ({ view, output: { ...tailOf(view), ...statuses.get(view.id) } }));
 }
 
 /** The output tail in the row, without reading the output store. */
@@ -117,7 +117,7 @@ interface OutputSize {
  * Divides `totalBytesMax` among the outputs of a list. Each first gets its tail, capped at an equal share. Then, in
  * order, each gets its full size if that still fits.
  */
-export function shareOutput(sizes: readonly OutputSize[], totalBytesMax: number): readonly number[] {
+export function allocateOutputBytes(sizes: readonly OutputSize[], totalBytesMax: number): readonly number[] {
   const part = Math.floor(totalBytesMax / Math.max(1, sizes.length));
   const least = sizes.map(({ tailBytes, wantedBytes }) => Math.min(tailBytes, wantedBytes, part));
   let leftBytes = totalBytesMax - least.reduce((sum, bytes) => sum + bytes, 0);

@@ -17,28 +17,28 @@ import { missingParents } from '../jobs/starts-by.ts';
 import { COMMAND_ITEMS_MAX } from '../scheduler/state/command.ts';
 import type { ManyRuns, RunOutcome } from '../scheduler/state/intent.ts';
 import type { JobView, ListedRun } from '../scheduler/state/views.ts';
-import { type Answer, type ApiContext, type Call, clockIn, clockOf, whileWaiting } from './call.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock, wallClockIn, whileWaiting } from './call.ts';
 import { checkJson, type JsonOut, parseBody, parseJson, shorten } from './json-text.ts';
-import { OPERATIONS, QUERY_EVERYWHERE } from './operation-table.ts';
+import { COMMON_QUERY, OPERATIONS } from './operation-table.ts';
 import { invalid, problem, unknownJob } from './problem.ts';
 import { readFields } from './query.ts';
-import { readRunsQuery, writeRunPlace } from './read-operations.ts';
-import { SUBMITTED } from './rows/row.ts';
+import { readRunsQuery, writeRunCursor } from './read-operations.ts';
+import { BATCH_RUN_PARAMS } from './rows/row.ts';
 import { RUN_OPERATIONS } from './rows/runs.ts';
-import { changeOf } from './run-change.ts';
-import { mustNameNoSecret } from './run-operations.ts';
-import { readTerms, writtenTerms } from './run-terms.ts';
-import { done, requestIdOf, submit } from './submit.ts';
+import { parseOverrides } from './run-change.ts';
+import { forbidSecretReferences } from './run-operations.ts';
+import { rawEnqueueOptions, readEnqueueOptions } from './run-terms.ts';
+import { expectResult, requestIdOf, submit } from './submit.ts';
 import { writeInstantOrNull } from './views-json.ts';
 
-export const MANY = { 'run-many': runMany, batch: getBatch, 'run-again': runAgain };
+export const BULK_RUN_HANDLERS = { 'run-many': runMany, batch: getBatch, 'run-again': replayRuns };
 
 const RUNS_MAX = 10_000;
 /** Size of the runs in one log entry, with headroom. */
 const PART_BYTES_MAX = 300_000;
 /** Runs parsed before yielding to other requests. */
-const RUNS_PER_TURN = 200;
-const LOOK_MS = 250;
+const RUNS_PER_YIELD = 200;
+const POLL_MS = 250;
 
 type Run = ManyRuns['runs'][number];
 
@@ -50,40 +50,40 @@ export interface Part {
   bytes: number;
 }
 
-async function runMany(context: ApiContext, call: Call): Promise<Answer> {
+async function runMany(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend } = context;
-  const { name } = call;
-  const given = readRuns(call);
-  const written = textsOfRuns(call);
+  const { name } = request;
+  const given = readRuns(request);
+  const written = textsOfRuns(request);
   const found = await backend.jobToRun(name, true);
   if (found === undefined) throw unknownJob(name);
   const view = { ...found, job: fullJob(found.job) };
   const answers: JsonOut[] = given.map(() => null);
   const parts: Part[] = [{ runs: [], places: [], bytes: 0 }];
-  for (const [place, one] of given.entries()) {
-    if (place % RUNS_PER_TURN === RUNS_PER_TURN - 1) await pause();
+  for (const [index, one] of given.entries()) {
+    if (index % RUNS_PER_YIELD === RUNS_PER_YIELD - 1) await pause();
     try {
-      addToParts(parts, place, readRun(context, call, view, { given: checkJson(one), text: written[place] ?? '' }));
+      addToParts(parts, index, readRun(context, request, view, { given: checkJson(one), text: written[index] ?? '' }));
     } catch (error) {
-      answers[place] = refusal(error);
+      answers[index] = refusal(error);
     }
   }
-  const requestId = requestIdOf(context, call);
+  const requestId = requestIdOf(context, request);
   let batch: string | undefined;
   for (const [number, { runs, places }] of parts.entries()) {
     const isLast = number === parts.length - 1;
     const intent = { type: 'run-jobs', name, runs, isLast, ...(batch === undefined ? {} : { batch }) } as const;
-    const own = { ...call, requestId: number === 0 ? requestId : sha256Hex(`${requestId} part ${number}`) };
+    const own = { ...request, requestId: number === 0 ? requestId : sha256Hex(`${requestId} part ${number}`) };
     // Hash the runs as written: a time of day would resolve differently on a retry.
-    const body = JSON.stringify(places.map((place) => given[place]));
-    const result = done(await submit(context, own, intent, { body }), 'runs');
+    const body = JSON.stringify(places.map((index) => given[index]));
+    const result = expectResult(await submit(context, own, intent, { body }), 'runs');
     batch = result.batch;
     for (const [order, outcome] of result.runs.entries()) answers[places[order] as number] = writeOutcome(outcome);
   }
   return { status: 202, headers: {}, body: { batch: batch ?? '', runs: answers } };
 }
 
-function readRuns({ body }: Call): readonly Json[] {
+function readRuns({ body }: ApiRequest): readonly Json[] {
   const sent = body.byteLength === 0 ? {} : parseBody(body);
   const runs = isJsonMap(sent) ? sent['runs'] : sent;
   if (Array.isArray(runs) && runs.length > 0 && runs.length <= RUNS_MAX) return runs;
@@ -92,35 +92,37 @@ function readRuns({ body }: Call): readonly Json[] {
 }
 
 /** The original JSON text of each run, since parsing may round numbers in a payload. */
-function textsOfRuns({ body }: Call): readonly string[] {
+function textsOfRuns({ body }: ApiRequest): readonly string[] {
   const text = decodeText(body, 'the body');
   return partsOf(text.trimStart().startsWith('[') ? text : (membersOf(text).get('runs') ?? ''));
 }
 
 function readRun(
   context: ApiContext,
-  call: Call,
+  request: ApiRequest,
   { job, zone }: Pick<JobView, 'job' | 'zone'>,
   { given, text }: { readonly given: Json; readonly text: string },
 ): Run {
-  const fields = Object.keys(SUBMITTED);
+  const fields = Object.keys(BATCH_RUN_PARAMS);
   const unknown = isJsonMap(given) ? Object.keys(given).find((field) => !fields.includes(field)) : '';
   if (!isJsonMap(given) || unknown !== undefined) {
     const allowed = `an object with ${fields.join(', ')}`;
     throw invalid('the run', [{ field: unknown ?? '', value: null, allowed, message: 'is not allowed' }]);
   }
-  const written = writtenTerms(given);
+  const written = rawEnqueueOptions(given);
   const { payload, inputs = null } = given;
   const wanted = { ...(payload === undefined ? {} : { payload }), ...(inputs === null ? {} : { inputs }) };
-  const change = changeOf(job, wanted, membersOf(text).get('payload'));
-  mustNameNoSecret(call, change);
+  const change = parseOverrides(job, wanted, membersOf(text).get('payload'));
+  forbidSecretReferences(request, change);
   return {
     ...(Object.keys(change).length === 0 ? {} : { change }),
-    ...(Object.keys(written).length === 0 ? {} : { terms: readTerms(written, clockIn(context, zone), job) }),
+    ...(Object.keys(written).length === 0
+      ? {}
+      : { terms: readEnqueueOptions(written, wallClockIn(context, zone), job) }),
   };
 }
 
-export function addToParts(parts: Part[], place: number, run: Run): void {
+export function addToParts(parts: Part[], index: number, run: Run): void {
   const bytes = JSON.stringify(run).length;
   let part = parts.at(-1);
   if (part === undefined || (part.runs.length > 0 && !hasRoom(part, bytes))) {
@@ -128,7 +130,7 @@ export function addToParts(parts: Part[], place: number, run: Run): void {
     parts.push(part);
   }
   part.runs.push(run);
-  part.places.push(place);
+  part.places.push(index);
   part.bytes += bytes;
 }
 
@@ -147,24 +149,24 @@ export function refusal(error: unknown) {
   return { problem: problem(error.code, error.message, { faults: error.faults }).body };
 }
 
-async function getBatch(context: ApiContext, call: Call): Promise<Answer> {
+async function getBatch(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend, clock } = context;
-  const { wait: waitMs = 0 } = readFields(RUN_OPERATIONS.batch.query, call.query);
+  const { wait: waitMs = 0 } = readFields(RUN_OPERATIONS.batch.query, request.query);
   const untilMs = clock.monotonic() + waitMs;
-  const look = async () => {
+  const poll = async () => {
     for (;;) {
-      const found = await backend.batch(call.id);
+      const found = await backend.batch(request.id);
       if (found === undefined)
         throw new CodedError('not-found', 'there is no such batch, or it finished more than a week ago');
       if (found.endedMs !== null || clock.monotonic() >= untilMs) return found;
-      await pauseOn(clock, LOOK_MS);
+      await pauseOn(clock, POLL_MS);
     }
   };
   const { job, runs, succeeded, failed, cancelled, missed, createdMs, endedMs } = await (waitMs === 0
-    ? look()
-    : whileWaiting(context, look));
+    ? poll()
+    : whileWaiting(context, poll));
   const body = {
-    ...{ id: call.id, job, runs, succeeded, failed, cancelled, missed },
+    ...{ id: request.id, job, runs, succeeded, failed, cancelled, missed },
     created_at: writeInstantOrNull(createdMs),
     ended_at: writeInstantOrNull(endedMs),
   };
@@ -173,13 +175,13 @@ async function getBatch(context: ApiContext, call: Call): Promise<Answer> {
 
 const FAILED = 'failed,partially-failed,missed';
 /** A failed run is replayed at most once in this period. The replay can itself be replayed. */
-const ONCE_MS = 7 * 86_400_000;
+const REPLAY_KEY_MS = 7 * 86_400_000;
 
-async function runAgain(context: ApiContext, call: Call): Promise<Answer> {
+async function replayRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend } = context;
-  mustReadAll(call);
+  rejectUnknownFilters(request);
   await backend.catchUp();
-  const filter = readRunsQuery({ state: FAILED, ...call.query }, await clockOf(context, call.query['job']));
+  const filter = readRunsQuery({ state: FAILED, ...request.query }, await jobWallClock(context, request.query['job']));
   if (filter.states?.some((state) => !isFinished(state)) !== false)
     throw new CodedError('invalid', 'only finished runs can be replayed, but state includes an unfinished state');
   const page = await backend.allRuns(filter);
@@ -190,25 +192,25 @@ async function runAgain(context: ApiContext, call: Call): Promise<Answer> {
     const listed = page.items.filter(({ run }) => run.job === name).toReversed();
     const view = (await backend.job(name))?.job;
     for (const { run } of listed) {
-      const lack = view && lackOfParents(run, view);
+      const lack = view && missingParentsError(run, view);
       if (lack !== undefined) answers.set(run.id, { of: run.id, job: name, ...refusal(lack) });
     }
     const runs = listed.filter(({ run }) => !answers.has(run.id));
     const parts: Part[] = [];
-    for (const [place, found] of runs.entries()) addToParts(parts, place, againOf(found));
+    for (const [index, found] of runs.entries()) addToParts(parts, index, replayOf(found));
     for (const part of parts) {
-      const ids = part.places.map((place) => runs[place]?.run.id ?? '');
-      await repeat(context, call, { name, runs: part.runs, ids }, answers);
+      const ids = part.places.map((index) => runs[index]?.run.id ?? '');
+      await submitReplays(context, request, { name, runs: part.runs, ids }, answers);
     }
   }
-  const next = page.next === null ? null : writeRunPlace(page.next);
+  const next = page.next === null ? null : writeRunCursor(page.next);
   const body = { items: page.items.map(({ run }) => answers.get(run.id) ?? null), next };
   return { status: 202, headers: {}, body };
 }
 
 /** Rejects a filter that would be ignored, which would replay more runs than intended. */
-function mustReadAll({ query, body, name, id }: Call): void {
-  const known = Object.keys({ ...OPERATIONS['run-again'].query, ...QUERY_EVERYWHERE });
+function rejectUnknownFilters({ query, body, name, id }: ApiRequest): void {
+  const known = Object.keys({ ...OPERATIONS['run-again'].query, ...COMMON_QUERY });
   const given = [...Object.keys(query), ...(name === '' ? [] : ['name']), ...(id === '' ? [] : ['id'])];
   const unknown = given.find((field) => !known.includes(field.replace(/\[.*$/s, '')));
   if (unknown !== undefined)
@@ -220,7 +222,10 @@ function mustReadAll({ query, body, name, id }: Call): void {
 }
 
 /** A replay is a manual run, which waits for no parents, so it would bypass `after`. */
-function lackOfParents({ needsSinceMs }: ListedRun['run'], { job, arrived = [] }: JobView): CodedError | undefined {
+function missingParentsError(
+  { needsSinceMs }: ListedRun['run'],
+  { job, arrived = [] }: JobView,
+): CodedError | undefined {
   const missing = needsSinceMs === undefined ? [] : missingParents(job, arrived, needsSinceMs);
   if (missing.length === 0) return undefined;
   const lack = `the run waited for ${missing.join(' and ')}, which ${missing.length === 1 ? 'has' : 'have'} not ended as the job needs (after)`;
@@ -228,14 +233,14 @@ function lackOfParents({ needsSinceMs }: ListedRun['run'], { job, arrived = [] }
 }
 
 /** A replay keeps the original run's overrides and scheduled time. */
-function againOf({ run: { id, change, concurrencyKey, priority, scheduledAtMs } }: ListedRun): Part['runs'][number] {
+function replayOf({ run: { id, change, concurrencyKey, priority, scheduledAtMs } }: ListedRun): Part['runs'][number] {
   return {
     ...(scheduledAtMs === null ? {} : { scheduledAtMs }),
     ...(change === undefined ? {} : { change }),
     terms: {
       delayMs: 0,
       key: repeatKey(id),
-      keyForMs: ONCE_MS,
+      keyForMs: REPLAY_KEY_MS,
       ...(concurrencyKey === undefined ? {} : { concurrencyKey }),
       ...(priority === undefined ? {} : { priority }),
     },
@@ -243,23 +248,23 @@ function againOf({ run: { id, change, concurrencyKey, priority, scheduledAtMs } 
 }
 
 /** `ids` are the IDs of the original runs. */
-async function repeat(
+async function submitReplays(
   context: ApiContext,
-  call: Call,
+  request: ApiRequest,
   { name, runs, ids }: { readonly name: string; readonly runs: Part['runs']; readonly ids: readonly string[] },
   answers: Map<string, JsonOut>,
 ): Promise<void> {
-  const { requestId: _requestId, ...own } = call;
-  const note = (place: number, outcome: object) =>
-    answers.set(ids[place] ?? '', { of: ids[place] ?? '', job: name, ...outcome });
+  const { requestId: _requestId, ...own } = request;
+  const note = (index: number, outcome: object) =>
+    answers.set(ids[index] ?? '', { of: ids[index] ?? '', job: name, ...outcome });
   try {
     // The runs' deduplication keys make this idempotent.
     const intent = { type: 'run-jobs', name, runs, isLast: true } as const;
-    const result = done(await submit(context, own, intent), 'runs');
-    for (const [place, outcome] of result.runs.entries()) note(place, writeOutcome(outcome));
+    const result = expectResult(await submit(context, own, intent), 'runs');
+    for (const [index, outcome] of result.runs.entries()) note(index, writeOutcome(outcome));
   } catch (error) {
     // A disabled or deleted job must not block the other jobs.
     if (!(error instanceof CodedError) || !['not-found', 'conflict'].includes(error.code)) throw error;
-    for (const place of ids.keys()) note(place, refusal(error));
+    for (const index of ids.keys()) note(index, refusal(error));
   }
 }

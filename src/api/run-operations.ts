@@ -5,118 +5,141 @@ import { writeInstant } from '../jobs/instant.ts';
 import { fullJob, shortJob } from '../jobs/job.ts';
 import { parseTags } from '../jobs/placement.ts';
 import { isAtLeast } from '../jobs/role.ts';
-import { type RunChange, withoutSupplied } from '../jobs/run.ts';
+import { type RunOverrides, withoutSupplied } from '../jobs/run.ts';
 import { secretsOfCaller } from '../jobs/secrets/named-secrets.ts';
 import type { Intent } from '../scheduler/state/intent.ts';
-import { tooLow } from './access/authorize.ts';
+import { insufficientRole } from './access/authorize.ts';
 import type { Submitted } from './backend/backend.ts';
-import { type Answer, type ApiContext, type Call, clockIn, mustBeKnownToAll, whileWaiting } from './call.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  requireFeatureLevel,
+  wallClockIn,
+  whileWaiting,
+} from './call.ts';
 import { jobPath, writeJob } from './job-json.ts';
 import { invalid, problem, unknownJob } from './problem.ts';
-import { fault, readRunQuery } from './query.ts';
+import { invalidField, readRunQuery } from './query.ts';
 import { writeFinishedRun } from './read-operations.ts';
-import { changeOf, hasForeignBody, mustBeReadByAll, payloadText, readPast, readWantedChange } from './run-change.ts';
-import { readTerms, writtenTerms } from './run-terms.ts';
-import { done, requestIdOf, submit } from './submit.ts';
+import {
+  hasForeignBody,
+  parseOverrides,
+  payloadText,
+  readBackfillTime,
+  readRequestedOverrides,
+  requireOverrideSupport,
+} from './run-change.ts';
+import { rawEnqueueOptions, readEnqueueOptions } from './run-terms.ts';
+import { expectResult, requestIdOf, submit } from './submit.ts';
 
-export const RUNS = {
+export const RUN_START_HANDLERS = {
   run: runJob,
   'run-stop': stopRun,
-  exec: runLine,
+  exec: execCommand,
 };
 
-async function runJob(context: ApiContext, call: Call): Promise<Answer> {
+async function runJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend } = context;
-  const { name } = call;
-  const wanted = hasForeignBody(call) ? null : readWantedChange(call);
-  if (wanted === null) return runAsItIs(context, call);
-  await mustBeKnownToAll(context, 'per-run overrides', 4);
+  const { name } = request;
+  const wanted = hasForeignBody(request) ? null : readRequestedOverrides(request);
+  if (wanted === null) return runWithoutOverrides(context, request);
+  await requireFeatureLevel(context, 'per-run overrides', 4);
   const view = await backend.jobToRun(name, true);
   if (view === undefined) throw unknownJob(name);
   const { scheduled_at: scheduledAt, ...given } = wanted;
-  const clock = clockIn(context, view.zone);
-  const time = scheduledAt === undefined ? {} : { scheduledAtMs: readPast(scheduledAt, clock) };
-  const written = writtenTerms(wanted);
+  const clock = wallClockIn(context, view.zone);
+  const time = scheduledAt === undefined ? {} : { scheduledAtMs: readBackfillTime(scheduledAt, clock) };
+  const written = rawEnqueueOptions(wanted);
   const hasTerms = Object.keys(written).length > 0;
-  if (hasTerms) await mustBeKnownToAll(context, 'delayed runs and run keys', 9);
+  if (hasTerms) await requireFeatureLevel(context, 'delayed runs and run keys', 9);
   if (hasTerms && scheduledAt !== undefined)
-    throw fault(
+    throw invalidField(
       'scheduled_at',
       scheduledAt,
       'scheduled_at without enqueue options',
       'cannot be used together with at, delay, priority or a key',
     );
-  const terms = hasTerms ? { terms: readTerms(written, clock, view.job) } : {};
-  const change = changeOf(fullJob(view.job), given, payloadText(call));
-  mustNameNoSecret(call, change);
-  await mustBeReadByAll(context, change);
+  const terms = hasTerms ? { terms: readEnqueueOptions(written, clock, view.job) } : {};
+  const change = parseOverrides(fullJob(view.job), given, payloadText(request));
+  forbidSecretReferences(request, change);
+  await requireOverrideSupport(context, change);
   const isChanged = Object.keys(change).length > 0;
   return awaitRun(
     context,
-    call,
+    request,
     { type: 'run-job', name, ...(isChanged ? { change } : {}), ...time, ...terms },
     written,
   );
 }
 
 /** Runs a job without overrides. If the job requires inputs, the error lists all that are missing. */
-async function runAsItIs(context: ApiContext, call: Call): Promise<Answer> {
-  const { name } = call;
+async function runWithoutOverrides(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { name } = request;
   try {
-    return await awaitRun(context, call, { type: 'run-job', name });
+    return await awaitRun(context, request, { type: 'run-job', name });
   } catch (error) {
     if (!(error instanceof CodedError) || error.code !== 'invalid') throw error;
     const view = (await context.backend.job(name))?.job;
-    if (view !== undefined) changeOf(fullJob(view.job), {});
+    if (view !== undefined) parseOverrides(fullJob(view.job), {});
     throw error;
   }
 }
 
 /** Below the operator role, a caller could otherwise put any secret in a payload and read it where the job sends it. */
-export function mustNameNoSecret({ rights }: Call, change: RunChange): void {
+export function forbidSecretReferences({ rights }: ApiRequest, change: RunOverrides): void {
   if (rights === undefined || isAtLeast(rights.role, 'operator')) return;
   const [name] = secretsOfCaller(change);
-  if (name !== undefined) throw tooLow(rights, `'run' with secret:${name}`, 'operator');
+  if (name !== undefined) throw insufficientRole(rights, `'run' with secret:${name}`, 'operator');
 }
 
 /** If the run has already finished, returns its outcome. */
-function stopRun(context: ApiContext, call: Call): Promise<Answer> {
-  return awaitRun(context, call, { type: 'stop-run', run: call.id });
+function stopRun(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  return awaitRun(context, request, { type: 'stop-run', run: request.id });
 }
 
 /**
  * Submits the intent and, by default, waits for the run unless it is delayed. A client disconnect does not cancel the
  * run. For `written`, see `run-terms.ts`.
  */
-async function awaitRun(context: ApiContext, call: Call, intent: Intent, written: object = {}): Promise<Answer> {
-  const { wait, timeoutMs, again } = readRunQuery(call.query);
-  const isWaiting = wait === undefined ? !(await beginsLater(context, intent)) : wait === 'true';
+async function awaitRun(
+  context: ApiContext,
+  request: ApiRequest,
+  intent: Intent,
+  written: object = {},
+): Promise<ApiResponse> {
+  const { wait, timeoutMs, again } = readRunQuery(request.query);
+  const isWaiting = wait === undefined ? !(await isDelayed(context, intent)) : wait === 'true';
   const { backend, clock } = context;
-  if (again !== undefined) await mustBeKnownToAll(context, "'again'", 9);
+  if (again !== undefined) await requireFeatureLevel(context, "'again'", 9);
   // A retry must have the same overrides. Without any, the hash input stays empty, as in older builds.
   const { change, scheduledAtMs } = intent.type === 'run-job' ? intent : {};
   const terms = Object.keys(written).length === 0 ? [] : [written];
   const isPlain = change === undefined && scheduledAtMs === undefined && terms.length === 0;
   const body = isPlain ? '' : JSON.stringify([change && withoutSupplied(change), scheduledAtMs, ...terms]);
-  if (!isWaiting) return runAnswer(context, done(await submit(context, call, intent, { body, again }), 'run'));
+  if (!isWaiting)
+    return runResponse(context, expectResult(await submit(context, request, intent, { body, again }), 'run'));
   return whileWaiting(context, async () => {
-    const beganMs = clock.monotonic();
-    const result = done(await submit(context, call, intent, { body, again, waitMs: timeoutMs }), 'run');
-    if (result.finished !== undefined || clock.monotonic() - beganMs < timeoutMs) return runAnswer(context, result);
+    const startedMs = clock.monotonic();
+    const result = expectResult(await submit(context, request, intent, { body, again, waitMs: timeoutMs }), 'run');
+    if (result.finished !== undefined || clock.monotonic() - startedMs < timeoutMs) return runResponse(context, result);
     // The wait timed out. The run may have started since it was accepted, so try to refresh its state.
     const newest = await backend.run(result.run.id).catch(() => undefined);
-    return runAnswer(context, { ...result, run: newest?.run ?? result.run });
+    return runResponse(context, { ...result, run: newest?.run ?? result.run });
   });
 }
 
-async function beginsLater({ backend }: ApiContext, intent: Intent): Promise<boolean> {
+async function isDelayed({ backend }: ApiContext, intent: Intent): Promise<boolean> {
   if (intent.type !== 'run-job' || intent.scheduledAtMs !== undefined) return false;
   const { atMs, delayMs } = intent.terms ?? {};
   if (atMs !== undefined) return true;
   return (delayMs ?? (await backend.jobToRun(intent.name, false))?.job.delayMs ?? 0) > 0;
 }
 
-async function runAnswer(context: ApiContext, accepted: Extract<Submitted, { readonly type: 'run' }>): Promise<Answer> {
+async function runResponse(
+  context: ApiContext,
+  accepted: Extract<Submitted, { readonly type: 'run' }>,
+): Promise<ApiResponse> {
   const { finished, isRepeated } = accepted;
   const { id, state, job: name, beginsMs } = accepted.run;
   // `run` must come last in the body, where our client looks for it.
@@ -136,7 +159,7 @@ async function runAnswer(context: ApiContext, accepted: Extract<Submitted, { rea
 }
 
 /** The built-in job that owns and retains the runs of `exec`. */
-export const LINES_JOB = fullJob({
+export const EXEC_JOB = fullJob({
   name: '_exec',
   displayName: 'lines run by carillon exec',
   schedule: '@manually',
@@ -147,22 +170,22 @@ export const LINES_JOB = fullJob({
   keepRuns: 100,
 });
 
-async function runLine(context: ApiContext, call: Call): Promise<Answer> {
+async function execCommand(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend } = context;
-  const { command, ...rest } = readWantedChange(call) ?? {};
+  const { command, ...rest } = readRequestedOverrides(request) ?? {};
   if (command === undefined) {
     const fault = { field: 'command', value: null, allowed: 'the command to run', message: 'is missing' };
     throw invalid('exec', [fault]);
   }
-  const change = changeOf(LINES_JOB, { command, ...rest }, payloadText(call));
-  await mustBeReadByAll(context, change);
-  const own = { ...call, name: LINES_JOB.name, requestId: requestIdOf(context, call) };
-  if ((await backend.jobToRun(LINES_JOB.name, true)) === undefined) {
+  const change = parseOverrides(EXEC_JOB, { command, ...rest }, payloadText(request));
+  await requireOverrideSupport(context, change);
+  const own = { ...request, name: EXEC_JOB.name, requestId: requestIdOf(context, request) };
+  if ((await backend.jobToRun(EXEC_JOB.name, true)) === undefined) {
     const first = { ...own, requestId: sha256Hex(`${own.requestId} job`) };
-    done(await submit(context, first, { type: 'put-job', job: shortJob(LINES_JOB), runOnCreate: false }), 'job');
+    expectResult(await submit(context, first, { type: 'put-job', job: shortJob(EXEC_JOB), runOnCreate: false }), 'job');
   }
   const tags = parseTags(change.tags ?? null);
   // Without a count in the tags, run on one node rather than on all that match.
   const targets = tags.type === 'tags' && tags.count !== null ? null : 1;
-  return awaitRun(context, own, { type: 'run-job', name: LINES_JOB.name, change: { ...change, targets } });
+  return awaitRun(context, own, { type: 'run-job', name: EXEC_JOB.name, change: { ...change, targets } });
 }

@@ -1,9 +1,9 @@
 /** The chronological steps of one run, for `why`. */
-import { byWhom } from '../jobs/caller.ts';
+import { byCallerSuffix } from '../jobs/caller.ts';
 import { formatDuration } from '../jobs/duration.ts';
 import { shortDuration } from '../jobs/field-kinds.ts';
-import { type Lacking, waitWords } from '../jobs/lack-words.ts';
-import { endingWords, leftOutWords, WAIT_WORDS } from '../jobs/outcome-words.ts';
+import { describeWait, type WaitContext } from '../jobs/lack-words.ts';
+import { describeEnding, describeSkippedNodes, WAIT_DESCRIPTIONS } from '../jobs/outcome-words.ts';
 import type { FinishedRun } from '../scheduler/state/intent.ts';
 import type { ExecutionView, RunView } from '../scheduler/state/views.ts';
 import { isOpen } from './views-json.ts';
@@ -18,13 +18,13 @@ const EXECUTIONS_MAX = 20;
 /** A run placed this soon after its last parent finished was waiting only for its parents. */
 const PLACING_MS = 1_000;
 
-export function stepsOf({ run, executions }: FinishedRun, lacking: Lacking): readonly Step[] {
+export function stepsOf({ run, executions }: FinishedRun, lacking: WaitContext): readonly Step[] {
   const shown = executions.toSorted((left, right) => left.assignedMs - right.assignedMs).slice(0, EXECUTIONS_MAX);
   const { leftOut, scheduledAtMs, createdMs } = run;
   const beginsMs = Math.max(createdMs, run.beginsMs ?? 0);
   const late = scheduledAtMs === null ? '' : `, ${formatDuration(createdMs - scheduledAtMs)} after its time`;
   const steps: Step[] = [{ atMs: createdMs, text: `fired${late}` }];
-  if (leftOut !== undefined && leftOut.count > 0) steps.push({ atMs: createdMs, text: leftOutWords(leftOut) });
+  if (leftOut !== undefined && leftOut.count > 0) steps.push({ atMs: createdMs, text: describeSkippedNodes(leftOut) });
   if (beginsMs > createdMs) steps.push({ atMs: createdMs, text: `delayed by ${shortDuration(beginsMs - createdMs)}` });
   const [first] = shown;
   const placedMs = first?.assignedMs ?? run.finishedMs ?? beginsMs;
@@ -32,28 +32,29 @@ export function stepsOf({ run, executions }: FinishedRun, lacking: Lacking): rea
   const arrivedMs = Math.max(beginsMs, ...awaited.map(({ atMs }) => atMs));
   const readyMs = awaited.length > 0 && placedMs - arrivedMs < PLACING_MS ? placedMs : arrivedMs;
   if (awaited.length > 0) {
-    const words = waitWords('', { ...lacking, parents: awaited.map(({ job }) => job) });
+    const words = describeWait('', { ...lacking, parents: awaited.map(({ job }) => job) });
     steps.push({ atMs: beginsMs, text: `waited ${formatDuration(readyMs - beginsMs)} ${words}`, isWait: true });
   }
   const waitedMs = placedMs - readyMs;
   if (waitedMs > 0 || (first === undefined && waitedMs === 0 && run.state !== 'delayed')) {
     const waited = run.state === 'pending' ? 'waits' : `waited ${formatDuration(waitedMs)}`;
-    steps.push({ atMs: readyMs, text: `${waited}${whatFor(run, lacking)}`, isWait: true });
+    steps.push({ atMs: readyMs, text: `${waited}${waitReasonText(run, lacking)}`, isWait: true });
   }
   for (const execution of shown) steps.push(...stepsOfExecution(execution));
   steps.sort((left, right) => left.atMs - right.atMs);
   const left = executions.length - shown.length;
   if (left > 0) steps.push({ atMs: (steps.at(-1) as Step).atMs, text: `and ${left} more attempts on other nodes` });
-  const stopped = run.stoppedBy === undefined ? '' : `, stopped${byWhom(run.stoppedBy)}`;
+  const stopped = run.stoppedBy === undefined ? '' : `, stopped${byCallerSuffix(run.stoppedBy)}`;
   if (run.finishedMs !== null)
-    steps.push({ atMs: run.finishedMs, text: `the run has ended: ${run.state}${inBrackets(run.reason)}${stopped}` });
+    steps.push({ atMs: run.finishedMs, text: `the run has ended: ${run.state}${inParentheses(run.reason)}${stopped}` });
   return steps;
 }
 
 /** Once a run has been placed, its wait reason is known only if it was recorded, as for a lack of nodes. */
-function whatFor({ reason, lack, state }: RunView, lacking: Lacking): string {
-  const isKnown = Object.hasOwn(WAIT_WORDS, reason) || lack !== undefined || state === 'pending' || state === 'missed';
-  return isKnown ? ` ${waitWords(reason, lacking)}` : ' for its turn';
+function waitReasonText({ reason, lack, state }: RunView, lacking: WaitContext): string {
+  const isKnown =
+    Object.hasOwn(WAIT_DESCRIPTIONS, reason) || lack !== undefined || state === 'pending' || state === 'missed';
+  return isKnown ? ` ${describeWait(reason, lacking)}` : ' for its turn';
 }
 
 function stepsOfExecution(execution: ExecutionView): readonly Step[] {
@@ -62,11 +63,11 @@ function stepsOfExecution(execution: ExecutionView): readonly Step[] {
   if (startedMs !== null) steps.push({ atMs: startedMs, text: `it started on ${nodeName}` });
   if (isOpen(state) || finishedMs === null) return steps;
   const took = startedMs === null ? '' : ` after ${formatDuration(finishedMs - startedMs)}`;
-  const how = endingWords({ outcome: state, exit_code: exitCode, signal, reason });
+  const how = describeEnding({ outcome: state, exit_code: exitCode, signal, reason });
   const why = state === 'failed' && how !== state ? how : reason;
-  return [...steps, { atMs: finishedMs, text: `it ended on ${nodeName}${took}: ${state}${inBrackets(why)}` }];
+  return [...steps, { atMs: finishedMs, text: `it ended on ${nodeName}${took}: ${state}${inParentheses(why)}` }];
 }
 
-export function inBrackets(text: string): string {
+export function inParentheses(text: string): string {
   return text === '' ? '' : ` (${text})`;
 }

@@ -3,20 +3,24 @@ import { CATCH_UP_WINDOW_MS } from '../jobs/catch-up.ts';
 import type { WallClock } from '../jobs/instant.ts';
 import type { Job, Json } from '../jobs/job.ts';
 import { storedKey } from '../jobs/repeat-key.ts';
-import type { RunTerms } from '../jobs/run-terms.ts';
-import { fault, readFields, readToCome } from './query.ts';
-import { TERMS } from './rows/row.ts';
+import type { EnqueueOptions } from '../jobs/run-terms.ts';
+import { invalidField, readFields, readFutureTime } from './query.ts';
+import { ENQUEUE_PARAMS } from './rows/row.ts';
 
-type Wanted = Readonly<Record<string, Json>>;
+type RequestFields = Readonly<Record<string, Json>>;
 
 /** Returns the non-empty options unparsed, for the body hash: a time of day would resolve differently on a retry. */
-export function writtenTerms(wanted: Wanted): Wanted {
+export function rawEnqueueOptions(wanted: RequestFields): RequestFields {
   const isTerm = ([name, value]: readonly [string, Json]) =>
-    Object.hasOwn(TERMS, name) && value !== null && value !== '';
+    Object.hasOwn(ENQUEUE_PARAMS, name) && value !== null && value !== '';
   return Object.fromEntries(Object.entries(wanted).filter(isTerm));
 }
 
-export function readTerms(wanted: Wanted, clock: WallClock, { key: ownKey }: Pick<Job, 'key'>): RunTerms {
+export function readEnqueueOptions(
+  wanted: RequestFields,
+  clock: WallClock,
+  { key: ownKey }: Pick<Job, 'key'>,
+): EnqueueOptions {
   const {
     at,
     delay: delayMs,
@@ -25,15 +29,15 @@ export function readTerms(wanted: Wanted, clock: WallClock, { key: ownKey }: Pic
     on_same_key: onSameKey,
     concurrency_key: concurrencyKey,
     priority,
-  } = readFields(TERMS, wanted);
+  } = readFields(ENQUEUE_PARAMS, wanted);
   if (at !== undefined && delayMs !== undefined)
-    throw fault('delay', wanted['delay'], 'at or delay', 'cannot be used together with at');
+    throw invalidField('delay', wanted['delay'], 'at or delay', 'cannot be used together with at');
   const needsKey = keyForMs === undefined ? 'on_same_key' : 'key_for';
   if ((key ?? ownKey) === '' && (keyForMs !== undefined || onSameKey !== undefined))
-    throw fault(needsKey, wanted[needsKey], 'this field together with key', 'requires a key');
+    throw invalidField(needsKey, wanted[needsKey], 'this field together with key', 'requires a key');
   return {
     // A time that has just passed starts immediately, to allow for clock skew.
-    ...(at === undefined ? {} : { atMs: readToCome('at', at, clock, CATCH_UP_WINDOW_MS) }),
+    ...(at === undefined ? {} : { atMs: readFutureTime('at', at, clock, CATCH_UP_WINDOW_MS) }),
     ...(delayMs === undefined ? {} : { delayMs }),
     ...(key === undefined ? {} : { key: storedKey(key) }),
     ...(keyForMs === undefined ? {} : { keyForMs }),

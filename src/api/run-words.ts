@@ -6,14 +6,14 @@ import type { Clock } from '../base/time.ts';
 import { writeInstant } from '../jobs/instant.ts';
 import type { Job } from '../jobs/job.ts';
 import type { LiveNode } from '../jobs/job-check.ts';
-import { blockerOf, type FullLimit, type Lacking, missWords, waitWords } from '../jobs/lack-words.ts';
+import { blockerOf, describeMiss, describeWait, type ExhaustedLimit, type WaitContext } from '../jobs/lack-words.ts';
 import { hasExecutor } from '../jobs/node-executors.ts';
-import { type Blocker, endingWords, reasonWords } from '../jobs/outcome-words.ts';
-import { isOver } from '../jobs/pause.ts';
+import { type Blocker, describeEnding, describeReason } from '../jobs/outcome-words.ts';
+import { hasPauseEnded } from '../jobs/pause.ts';
 import { matchesTags, parseTags } from '../jobs/placement.ts';
-import { hasRoom, writeRate } from '../jobs/rate.ts';
-import { lostWords } from '../jobs/retry.ts';
-import { CAUSE, type Lack } from '../jobs/run.ts';
+import { rateAllows, writeRate } from '../jobs/rate.ts';
+import { describeLostRetry } from '../jobs/retry.ts';
+import { CAUSE, type NodeShortage } from '../jobs/run.ts';
 import type { Units } from '../jobs/shared-limit.ts';
 import { missingParents } from '../jobs/starts-by.ts';
 import type { ExecutionView, JobView, ListedRun, RunView } from '../scheduler/state/views.ts';
@@ -27,7 +27,7 @@ const TURN = 'waits for its turn: earlier runs with its concurrency key, or of i
 type Waiting = Pick<RunView, 'job' | 'state' | 'reason' | 'lack' | 'change' | 'needsSinceMs'> &
   Partial<Pick<RunView, 'cause' | 'createdMs' | 'finishedMs' | 'holds'>>;
 
-export class RunWords {
+export class RunExplainer {
   readonly #backend: Backend;
   readonly #clock: Pick<Clock, 'now'>;
   readonly #jobs = new Map<string, Promise<JobView | undefined>>();
@@ -44,12 +44,12 @@ export class RunWords {
   async why({ run, telling }: Pick<ListedRun, 'run' | 'telling'>): Promise<string> {
     const { state, reason } = run;
     if (state === 'delayed') return run.beginsMs === undefined ? TURN : `waits until ${writeInstant(run.beginsMs)}`;
-    if (state === 'pending') return `waits ${waitWords(reason, await this.lacking(run))}`;
-    if (state === 'missed') return missWords(reason, await this.lacking(run));
+    if (state === 'pending') return `waits ${describeWait(reason, await this.lacking(run))}`;
+    if (state === 'missed') return describeMiss(reason, await this.lacking(run));
     if (state === 'succeeded' || state === 'running') return '';
-    if (telling === undefined) return reasonWords(reason);
+    if (telling === undefined) return describeReason(reason);
     const lost = telling.state === 'lost' ? await this.#job(run.job) : undefined;
-    return `${endingOf(telling)}${lost === undefined ? '' : lostWords(lost.job, { ...telling, outcome: telling.state })}`;
+    return `${endingOf(telling)}${lost === undefined ? '' : describeLostRetry(lost.job, { ...telling, outcome: telling.state })}`;
   }
 
   /** The `why` and `blocked_by` fields of a run's response. */
@@ -62,19 +62,19 @@ export class RunWords {
     return why === '' ? {} : { why };
   }
 
-  async lacking(run: Waiting): Promise<Lacking> {
+  async lacking(run: Waiting): Promise<WaitContext> {
     const { lack, change } = run;
     const { level, nodes } = this.#backend.facts();
     const view = await this.#job(run.job);
     if (view === undefined) return { lack, tags: change?.tags ?? null, nodes };
     const { job } = view;
     // A run keeps its acquired units between attempts.
-    const limits = job.limits === null || run.holds !== undefined ? [] : await this.#limitsInTheWay(run, job.limits);
-    const heldBy = level < 9 ? undefined : this.#holdOf(run, view);
+    const limits = job.limits === null || run.holds !== undefined ? [] : await this.#blockingLimits(run, job.limits);
+    const heldBy = level < 9 ? undefined : this.#blockReason(run, view);
     const parents = awaitedParents(run, view);
     const tags = change?.tags ?? job.tags;
     return {
-      lack: lack ?? (run.state === 'pending' ? lackNow({ ...job, tags }, nodes) : undefined),
+      lack: lack ?? (run.state === 'pending' ? placementFailureNow({ ...job, tags }, nodes) : undefined),
       tags,
       executor: job.executor,
       ...(change?.node === undefined ? {} : { node: change.node }),
@@ -85,11 +85,11 @@ export class RunWords {
     };
   }
 
-  #holdOf(run: Waiting, view: JobView): Lacking['heldBy'] {
+  #blockReason(run: Waiting, view: JobView): WaitContext['heldBy'] {
     if (run.state === 'pending' && view.quarantine !== undefined) return 'quarantined';
     const nowMs = this.#clock.now();
     const isBlackout = run.state === 'pending' && this.#backend.schedules.isBlackout(view, nowMs);
-    return isBlackout ? 'blackout' : holdOf(run, view, nowMs);
+    return isBlackout ? 'blackout' : pauseBlockReason(run, view, nowMs);
   }
 
   #job(name: string): Promise<JobView | undefined> {
@@ -98,13 +98,13 @@ export class RunWords {
     return known;
   }
 
-  async #limitsInTheWay({ reason, state }: Waiting, wanted: Units): Promise<readonly FullLimit[]> {
+  async #blockingLimits({ reason, state }: Waiting, wanted: Units): Promise<readonly ExhaustedLimit[]> {
     const named = this.#backend.storedLimits().filter(({ name }) => Object.hasOwn(wanted, name));
     if (state !== 'pending') return reason === 'limit' ? named.map(({ name }) => ({ name, holders: [] })) : [];
     if (reason === 'overlap') return [];
     const full = named.filter(({ name, units, used }) => used + (wanted[name] ?? 0) > units);
     const rated = named.flatMap((limit) =>
-      limit.rate === undefined || hasRoom(limit, wanted[limit.name] ?? 0, this.#clock.now())
+      limit.rate === undefined || rateAllows(limit, wanted[limit.name] ?? 0, this.#clock.now())
         ? []
         : [{ name: limit.name, rate: writeRate(limit.rate), holders: [] }],
     );
@@ -121,7 +121,7 @@ export class RunWords {
 }
 
 /** Detects that no live node can run the job, which the leader records only after a delay. */
-function lackNow(job: Job, nodes: readonly LiveNode[] | null): Lack | undefined {
+function placementFailureNow(job: Job, nodes: readonly LiveNode[] | null): NodeShortage | undefined {
   const parsed = parseTags(job.tags);
   if (nodes === null || parsed.type === 'fault') return undefined;
   const matching = nodes.filter((node) => matchesTags(node, parsed.conditions));
@@ -145,14 +145,14 @@ const RUNNING: RunFilter = {
 };
 
 /** A manual run started during a pause is not held back. */
-function holdOf(run: Waiting, { job, paused }: JobView, nowMs: number): Lacking['heldBy'] {
+function pauseBlockReason(run: Waiting, { job, paused }: JobView, nowMs: number): WaitContext['heldBy'] {
   const { state, cause, createdMs = 0 } = run;
   if (state !== 'pending') return undefined;
-  const isByHand = cause === CAUSE.hand || cause === CAUSE.backfill;
-  if (paused && !isOver(paused, nowMs) && !(isByHand && createdMs >= paused.sinceMs)) return 'paused';
-  return job.disabled && !isByHand ? 'disabled' : undefined;
+  const isManual = cause === CAUSE.hand || cause === CAUSE.backfill;
+  if (paused && !hasPauseEnded(paused, nowMs) && !(isManual && createdMs >= paused.sinceMs)) return 'paused';
+  return job.disabled && !isManual ? 'disabled' : undefined;
 }
 
 function endingOf({ state, exitCode, signal, reason }: ExecutionView): string {
-  return endingWords({ outcome: isOpen(state) ? null : state, exit_code: exitCode, signal, reason });
+  return describeEnding({ outcome: isOpen(state) ? null : state, exit_code: exitCode, signal, reason });
 }

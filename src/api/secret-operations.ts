@@ -2,27 +2,27 @@
 import { CodedError } from '../base/errors.ts';
 import { MASKED_CHARACTERS_MIN } from '../base/mask.ts';
 import type { SecretBox } from '../cluster/secret-box.ts';
-import { callerText } from '../jobs/caller.ts';
+import { formatCaller } from '../jobs/caller.ts';
 import { writeInstant } from '../jobs/instant.ts';
 import type { Job } from '../jobs/job.ts';
-import { RECORD_NAME } from '../jobs/letters.ts';
+import { RECORD_NAME_SYNTAX } from '../jobs/letters.ts';
 import { configWithFields } from '../jobs/options/shell-fields.ts';
 import { plainSecrets } from '../jobs/secrets/plain-secrets.ts';
 import {
   mentionsSecrets,
-  misnamedSecrets,
   SECRETS_MAX,
   secretNames,
   secretNamesIn,
+  unresolvedReferences,
 } from '../jobs/secrets/references.ts';
 import type { RecordRow } from '../scheduler/state/record-rows.ts';
-import { type Answer, type ApiContext, type Call, warningHeader } from './call.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from './call.ts';
 import { parseJson, shorten } from './json-text.ts';
 import { invalid } from './problem.ts';
 import type { Secret } from './rows/secrets.ts';
-import { done, submit } from './submit.ts';
+import { expectResult, submit } from './submit.ts';
 
-export const SECRETS = {
+export const SECRET_HANDLERS = {
   secrets: listSecrets,
   'secret-set': setSecret,
   'secret-delete': deleteSecret,
@@ -32,31 +32,34 @@ export const SECRETS = {
 /** See `SECRETS_MAX`. */
 const VALUE_BYTES_MAX = 16 * 1024;
 
-async function listSecrets({ backend, secrets }: ApiContext, _call: Call): Promise<Answer> {
+async function listSecrets({ backend, secrets }: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
   const rows = await backend.secrets();
   return { status: 200, headers: {}, body: rows.map((row) => writeSecret(row, secrets?.box)) };
 }
 
-async function setSecret(context: ApiContext, call: Call): Promise<Answer> {
-  const { name } = call;
-  const value = readValue(call);
+async function setSecret(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { name } = request;
+  const value = readValue(request);
   const { box, warnings } = keyOf(context);
   const intent = { type: 'set-record', kind: 'secret', name, value: { sealed: box.seal(name, value) } } as const;
-  done(await submit(context, call, intent, { body: box.fingerprint(value) }), 'record');
+  expectResult(await submit(context, request, intent, { body: box.fingerprint(value) }), 'record');
   const isShort = value.length < MASKED_CHARACTERS_MIN;
   const short = `shorter than ${MASKED_CHARACTERS_MIN} characters: it is not masked in job output`;
   const headers = warningHeader([...(isShort ? [short] : []), ...warnings]);
   return { status: 200, headers, body: writeSecret(await find(context, name), box) };
 }
 
-async function deleteSecret(context: ApiContext, call: Call): Promise<Answer> {
-  const found = await find(context, call.name);
-  done(await submit(context, call, { type: 'set-record', kind: 'secret', name: call.name, value: null }), 'record');
+async function deleteSecret(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const found = await find(context, request.name);
+  expectResult(
+    await submit(context, request, { type: 'set-record', kind: 'secret', name: request.name, value: null }),
+    'record',
+  );
   return { status: 200, headers: {}, body: writeSecret(found, context.secrets?.box) };
 }
 
 /** Re-encrypts secrets one at a time, so that a retry continues where this request stopped. */
-async function rekeySecrets(context: ApiContext, call: Call): Promise<Answer> {
+async function rekeySecrets(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { box } = keyOf(context);
   const old = (await context.backend.secrets()).filter(({ value }) => !box.isCurrent(value.sealed));
   const opened = old.map(({ name, value: { sealed } }) => ({ name, sealed, value: box.open(name, sealed) }));
@@ -69,7 +72,7 @@ async function rekeySecrets(context: ApiContext, call: Call): Promise<Answer> {
   for (const { name, sealed, value = '' } of opened) {
     const change = { kind: 'secret', name, value: { sealed: box.seal(name, value) }, instead: sealed } as const;
     // A refusal means that the secret was set meanwhile: with the current key, or else the next rekey covers it.
-    await submit(context, { ...call, requestId: undefined }, { type: 'set-record', ...change });
+    await submit(context, { ...request, requestId: undefined }, { type: 'set-record', ...change });
   }
   return { status: 200, headers: {}, body: { rekeyed: opened.length } };
 }
@@ -82,17 +85,17 @@ export function secretWarnings(
   const config = configWithFields(job);
   if (backend.facts().level < SECRETS_LEVEL) return secretNames(job.executor, config).length === 0 ? [] : [TOO_EARLY];
   const named = secretNames(job.executor, config);
-  const lacking = named.filter((name) => !backend.hasSecret(name));
-  const lackingHere = secretNamesIn(job.webhookSecret).filter((name) => !backend.hasSecret(name));
+  const missing = named.filter((name) => !backend.hasSecret(name));
+  const missingForWebhook = secretNamesIn(job.webhookSecret).filter((name) => !backend.hasSecret(name));
   const plain = secrets === undefined ? [] : plainSecretsOf(job);
   return [
     ...(named.length > SECRETS_MAX ? [`uses ${named.length} secrets: runs fail with more than ${SECRETS_MAX}`] : []),
-    ...lacking.map((name) => `there is no secret ${name} yet: runs fail until carillon secret set ${name} makes it`),
-    ...lackingHere.map(
+    ...missing.map((name) => `there is no secret ${name} yet: runs fail until carillon secret set ${name} makes it`),
+    ...missingForWebhook.map(
       (name) =>
         `there is no secret ${name} yet: the webhook rejects requests until you run carillon secret set ${name}`,
     ),
-    ...misnamedSecrets(job.executor, config).map((text) => `${shorten(text, 80)} ${STAYS}`),
+    ...unresolvedReferences(job.executor, config).map((text) => `${shorten(text, 80)} ${STAYS}`),
     ...(mentionsSecrets(job.processors)
       ? ['processors cannot use secrets: secret:NAME is treated as literal text there']
       : []),
@@ -106,7 +109,7 @@ export function secretWarnings(
 export const SECRETS_LEVEL = 8;
 const TOO_EARLY =
   'secret:NAME stays text, since not every server knows secrets yet: put the job again after the upgrade';
-const STAYS = `stays text: the name of a secret has ${RECORD_NAME}; and commands get secrets by env, since others can read a command line`;
+const STAYS = `stays text: the name of a secret has ${RECORD_NAME_SYNTAX}; and commands get secrets by env, since others can read a command line`;
 const ADVICE = 'store it with carillon secret set NAME and use secret:NAME instead; pass it to a command through env';
 
 function plainSecretsOf({ executorConfig, env }: Job): readonly string[] {
@@ -125,7 +128,7 @@ async function find({ backend }: ApiContext, name: string): Promise<RecordRow<'s
 }
 
 /** Errors never include the value. */
-function readValue({ body }: Call): string {
+function readValue({ body }: ApiRequest): string {
   const sent: unknown = body.byteLength === 0 ? {} : parseJson(body);
   const { value } = Object(sent) as { readonly value?: unknown };
   const message =
@@ -155,7 +158,7 @@ function writeSecret(
     name,
     created_at: writeInstant(createdMs),
     modified_at: writeInstant(modifiedMs),
-    ...(by === undefined ? {} : { by: callerText(by) }),
+    ...(by === undefined ? {} : { by: formatCaller(by) }),
     ...(box === undefined || box.isCurrent(value.sealed) ? {} : { is_old_key: true }),
   };
 }

@@ -8,29 +8,29 @@ import type { Caller } from '../jobs/caller.ts';
 import type { Job, Json } from '../jobs/job.ts';
 import { kindOf } from '../jobs/options/executor-kinds.ts';
 import { fillText, withoutReferences } from '../jobs/secrets/references.ts';
-import { startsBy } from '../jobs/starts-by.ts';
+import { triggersOf } from '../jobs/starts-by.ts';
 import type { EventRun, RunOutcome } from '../scheduler/state/intent.ts';
 import { isSameToken } from './access/token-text.ts';
 import type { Submitted } from './backend/backend.ts';
-import type { Answer, ApiContext, Call } from './call.ts';
+import type { ApiContext, ApiRequest, ApiResponse } from './call.ts';
 import { parseJson } from './json-text.ts';
 import { RefusalError } from './problem.ts';
-import { changeOf } from './run-change.ts';
-import { done, submit } from './submit.ts';
+import { parseOverrides } from './run-change.ts';
+import { expectResult, submit } from './submit.ts';
 
-export const EVENT_CODE = { hook: callHook };
+export const WEBHOOK_HANDLERS = { hook: handleWebhook };
 
-async function callHook(context: ApiContext, call: Call): Promise<Answer> {
+async function handleWebhook(context: ApiContext, call: ApiRequest): Promise<ApiResponse> {
   const { backend } = context;
   // Do the same lookups for every request, so that timing does not reveal which jobs exist.
   const job = (await backend.jobToRun(call.name, true))?.job;
-  const secret = await secretOf(context, job === undefined ? '' : startsBy(job).webhookSecret);
-  if (!isKnownTo(call, secret) || job === undefined)
+  const secret = await secretOf(context, job === undefined ? '' : triggersOf(job).webhookSecret);
+  if (!isAuthenticated(call, secret) || job === undefined)
     throw new CodedError('not-found', 'there is no such webhook: the job name or the secret is wrong');
   return acceptedEvent(await startByEvent(context, { ...call, requestId: call.hook?.delivery }, job));
 }
 
-export function acceptedEvent({ run, isRepeated }: Extract<RunOutcome, { readonly type: 'run' }>): Answer {
+export function acceptedEvent({ run, isRepeated }: Extract<RunOutcome, { readonly type: 'run' }>): ApiResponse {
   const repeated = isRepeated === true ? { repeated: true } : {};
   return { status: 202, headers: {}, body: { job: run.job, run: { id: run.id, state: run.state }, ...repeated } };
 }
@@ -48,7 +48,7 @@ async function secretOf({ backend, secrets }: ApiContext, written: string): Prom
   return isMissing ? null : secret;
 }
 
-function isKnownTo({ query, body, hook = {} }: Call, secret: string | null): boolean {
+function isAuthenticated({ query, body, hook = {} }: ApiRequest, secret: string | null): boolean {
   // Do the same work for a job without a webhook.
   const own = secret ?? 'none';
   const signature = `sha256=${createHmac('sha256', own).update(body).digest('hex')}`;
@@ -60,13 +60,16 @@ function isKnownTo({ query, body, hook = {} }: Call, secret: string | null): boo
 /** `call` has the event as its body, and a request ID that its duplicates share. */
 async function startByEvent(
   context: ApiContext,
-  call: Pick<Call, 'name' | 'body' | 'requestId'> & { readonly by?: Caller },
+  call: Pick<ApiRequest, 'name' | 'body' | 'requestId'> & { readonly by?: Caller },
   job: Job,
 ): Promise<Extract<Submitted, { readonly type: 'run' }>> {
   const { name, body, requestId } = call;
-  const intent = { type: 'run-job', name, isEvent: true, ...changeOfEvent(job, body) } as const;
+  const intent = { type: 'run-job', name, isEvent: true, ...eventOverrides(job, body) } as const;
   const own = requestId === undefined ? {} : { requestId: ownRequestId(requestId) };
-  return done(await submit(context, { ...EMPTY, ...call, requestId: undefined, ...own }, intent, { body }), 'run');
+  return expectResult(
+    await submit(context, { ...EMPTY, ...call, requestId: undefined, ...own }, intent, { body }),
+    'run',
+  );
 }
 
 export interface JobEvent {
@@ -114,7 +117,7 @@ function prepareBatch(job: Job, events: readonly JobEvent[]): readonly (EventRun
   let bytes = 0;
   for (const { body, requestId, by } of events) {
     try {
-      const run = { requestId: ownRequestId(requestId), bodyHash: sha256Hex(body), by, ...changeOfEvent(job, body) };
+      const run = { requestId: ownRequestId(requestId), bodyHash: sha256Hex(body), by, ...eventOverrides(job, body) };
       bytes += Buffer.byteLength(JSON.stringify(run));
       if (bytes > BATCH_BYTES_MAX && prepared.length > 0) break;
       prepared.push(run);
@@ -129,7 +132,7 @@ function prepareBatch(job: Job, events: readonly JobEvent[]): readonly (EventRun
 async function submitBatch(context: ApiContext, name: string, events: readonly EventRun[]): Promise<EventOutcome[]> {
   const call = { ...EMPTY, name, body: new Uint8Array(), by: { door: 'nats' } } as const;
   try {
-    const { runs } = done(
+    const { runs } = expectResult(
       await submit(context, call, { type: 'run-jobs', name, runs: [], isLast: true, events }),
       'runs',
     );
@@ -151,7 +154,7 @@ function ownRequestId(requestId: string): string {
   return `event ${sha256Hex(requestId)}`;
 }
 
-function changeOfEvent(job: Job, body: Uint8Array): Pick<EventRun, 'change'> {
+function eventOverrides(job: Job, body: Uint8Array): Pick<EventRun, 'change'> {
   const change = body.byteLength === 0 ? {} : payloadOf(job, body);
   return Object.keys(change).length === 0 ? {} : { change };
 }
@@ -161,7 +164,8 @@ function payloadOf(job: Job, body: Uint8Array) {
   if (kindOf(job.executor)?.payload === null) return {};
   const text = textOf(body);
   const read = jsonIn(text);
-  const change = read === undefined ? changeOf(job, { payload: text }) : changeOf(job, { payload: read }, text);
+  const change =
+    read === undefined ? parseOverrides(job, { payload: text }) : parseOverrides(job, { payload: read }, text);
   return { ...change, executorConfig: withoutReferences(change.executorConfig ?? {}) };
 }
 

@@ -3,15 +3,15 @@ import assert from 'node:assert/strict';
 
 import { CodedError } from '../base/errors.ts';
 import { sha256Hex } from '../base/hash.ts';
-import type { Note } from '../scheduler/state/audit-rows.ts';
+import type { AuditNote } from '../scheduler/state/audit-rows.ts';
 import type { Intent, Result } from '../scheduler/state/intent.ts';
 import type { Failed, Submitted } from './backend/backend.ts';
-import type { ApiContext, Call } from './call.ts';
+import type { ApiContext, ApiRequest } from './call.ts';
 import { RefusalError } from './problem.ts';
 
 const REQUEST_ID_BYTES_MAX = 255;
 
-interface Submitting {
+interface SubmitOptions {
   /** Request data beyond the operation and job. It is hashed, and a retry with the same request ID must match. */
   readonly body?: Uint8Array | string;
   readonly waitMs?: number | undefined;
@@ -22,16 +22,16 @@ interface Submitting {
 /** Submits an intent and returns its result once it has been applied. Throws if the submission failed. */
 export async function submit(
   context: ApiContext,
-  call: Call,
+  request: ApiRequest,
   intent: Intent,
-  { body = '', waitMs, again }: Submitting = {},
+  { body = '', waitMs, again }: SubmitOptions = {},
 ): Promise<Submitted> {
-  const requestId = requestIdOf(context, call);
+  const requestId = requestIdOf(context, request);
   const submission = {
     requestId,
     bodyHash: sha256Hex(body),
     intent,
-    ...(call.by === undefined ? {} : { by: call.by }),
+    ...(request.by === undefined ? {} : { by: request.by }),
     ...(again === undefined ? {} : { again }),
   };
   const result = await context.backend.submit(submission, waitMs);
@@ -40,24 +40,24 @@ export async function submit(
 }
 
 /** Narrows a result to the expected type. Throws if the state machine refused the intent. */
-export function done<Type extends Result['type']>(result: Submitted, type: Type) {
+export function expectResult<Type extends Result['type']>(result: Submitted, type: Type) {
   if (result.type === 'refused') throw new RefusalError(result.code, result.message);
   assert(result.type === type, `unexpected result type: ${result.type}`);
   return result as Extract<Submitted, { readonly type: Type }>;
 }
 
-export function requestIdOf(context: ApiContext, call: Call): string {
-  const requestId = call.requestId ?? context.makeRequestId();
+export function requestIdOf(context: ApiContext, request: ApiRequest): string {
+  const requestId = request.requestId ?? context.makeRequestId();
   const sizeBytes = Buffer.byteLength(requestId, 'utf8');
   if (sizeBytes > 0 && sizeBytes <= REQUEST_ID_BYTES_MAX) return requestId;
   throw new CodedError('invalid', `the request id has ${sizeBytes} bytes: 1 to ${REQUEST_ID_BYTES_MAX} are allowed`);
 }
 
 /** Writes an audit entry for an operation that changes no state. Returns the failure, if any. */
-export async function note(
+export async function writeAuditNote(
   { backend, makeRequestId }: Pick<ApiContext, 'backend' | 'makeRequestId'>,
-  { by }: Pick<Call, 'by'>,
-  noted: Note,
+  { by }: Pick<ApiRequest, 'by'>,
+  noted: AuditNote,
 ): Promise<Failed | undefined> {
   if (backend.facts().level < 8) return undefined;
   const submission = { requestId: makeRequestId(), bodyHash: '', intent: { type: 'note', notes: [noted] } } as const;

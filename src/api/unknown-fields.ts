@@ -2,12 +2,12 @@
  * Detects unknown fields in job documents. The API ignores them with a warning, because Dkron clients may send some;
  * the CLI rejects them. Most are typos, so a similar missing field is suggested.
  */
-import { CodedError, type Fault } from '../base/errors.ts';
+import { CodedError, type ValidationError } from '../base/errors.ts';
 import { nearestName, withNearestName } from '../base/nearest-name.ts';
 import { DOCUMENT_FIELDS } from '../jobs/job-fields.ts';
 import { READ_ONLY_FIELDS } from './job-json.ts';
 import { shorten, shortenValue } from './json-text.ts';
-import { FAULTS_MAX } from './problem.ts';
+import { VALIDATION_ERRORS_MAX } from './problem.ts';
 
 type Document = Readonly<Record<string, unknown>>;
 
@@ -46,10 +46,10 @@ export function unknownFieldWarnings(document: Document): string[] {
 }
 
 /** For a rejected document: a misspelt field may explain why another one is missing. */
-export function misspeltFields(document: Document): Fault[] {
+export function misspeltFields(document: Document): ValidationError[] {
   const missing = missingFields(document);
   return unknownFields(document)
-    .slice(0, FAULTS_MAX)
+    .slice(0, VALIDATION_ERRORS_MAX)
     .flatMap((field) => {
       const allowed = nearestName(ALIASES.get(field) ?? field, missing);
       if (allowed === undefined) return [];

@@ -3,7 +3,7 @@
  * the caller has given up and the request ID has expired.
  */
 import { writeInstant } from '../jobs/instant.ts';
-import { type Answer, type ApiContext, type Call, clockIn } from './call.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn } from './call.ts';
 import { shorten } from './json-text.ts';
 import { invalid, problem } from './problem.ts';
 import { instant } from './query-kinds.ts';
@@ -11,9 +11,9 @@ import { instant } from './query-kinds.ts';
 export const UNTIL_HEADER = 'Carillon-Until';
 
 /** Returns a 408 response if the deadline has passed. Throws if the header is invalid. */
-export function refuseLate(context: ApiContext, { until }: Call): Answer | undefined {
+export function rejectExpired(context: ApiContext, { until }: ApiRequest): ApiResponse | undefined {
   if (until === undefined) return undefined;
-  const clock = clockIn(context);
+  const clock = wallClockIn(context);
   const untilMs = instant.read(until.trim())?.(clock);
   if (untilMs === undefined) {
     const fault = { field: UNTIL_HEADER, value: shorten(until, 100), allowed: instant.allowed };

@@ -1,16 +1,16 @@
 /** Serialises runs, executions, fires and nodes for clients: Dkron's fields, with Go's zero values, plus our own. */
 import { depthOfJson, JSON_DEPTH_MAX } from '../base/text.ts';
-import type { Holder } from '../executors/executor.ts';
-import { callerText } from '../jobs/caller.ts';
+import type { OutputHolder } from '../executors/executor.ts';
+import { formatCaller } from '../jobs/caller.ts';
 import type { ExecutionState } from '../jobs/execution.ts';
 import { writeInstant } from '../jobs/instant.ts';
 import { tagsOfNode } from '../jobs/placement.ts';
-import { shownKey } from '../jobs/repeat-key.ts';
+import { unescapeKey } from '../jobs/repeat-key.ts';
 import { isFinished, nameOfCause } from '../jobs/run.ts';
 import type { WorkProgress } from '../jobs/work-progress.ts';
-import type { Arrival } from '../scheduler/state/status-row.ts';
+import type { ParentRunEnd } from '../scheduler/state/status-row.ts';
 import type { ExecutionView, FireView, ListedRun, NodeView, RunView } from '../scheduler/state/views.ts';
-import { type JsonOut, WrittenJson } from './json-text.ts';
+import { type JsonOut, RawJson } from './json-text.ts';
 import { lastLine } from './output-text.ts';
 import { writeOptions } from './written-options.ts';
 
@@ -19,7 +19,7 @@ export interface OutputText {
   readonly text: string;
   readonly isTruncated: boolean;
   /** The process that keeps the output open, and so the execution running. */
-  readonly waitsFor?: Holder | undefined;
+  readonly waitsFor?: OutputHolder | undefined;
   readonly progress?: WorkProgress | undefined;
 }
 
@@ -69,22 +69,22 @@ export function writeRun(view: RunView) {
       : { left_out: { ...view.leftOut, reason: 'overlap' } }),
     ...(view.parents === undefined ? {} : { parents: view.parents.map(writeArrival) }),
     ...(view.beginsMs === undefined ? {} : { begins_at: writeInstant(view.beginsMs) }),
-    ...(view.key === undefined ? {} : { key: shownKey(view.key) }),
+    ...(view.key === undefined ? {} : { key: unescapeKey(view.key) }),
     ...(view.concurrencyKey === undefined ? {} : { concurrency_key: view.concurrencyKey }),
     ...(view.priority === undefined ? {} : { priority: view.priority }),
-    ...(view.by === undefined ? {} : { by: callerText(view.by) }),
-    ...(view.stoppedBy === undefined ? {} : { stopped_by: callerText(view.stoppedBy) }),
-    ...(view.updatedBy === undefined ? {} : { updated_by: callerText(view.updatedBy) }),
+    ...(view.by === undefined ? {} : { by: formatCaller(view.by) }),
+    ...(view.stoppedBy === undefined ? {} : { stopped_by: formatCaller(view.stoppedBy) }),
+    ...(view.updatedBy === undefined ? {} : { updated_by: formatCaller(view.updatedBy) }),
   } satisfies JsonOut;
 }
 
 /** The completion of a parent job. */
-export function writeArrival({ job, run, state, atMs }: Arrival) {
+export function writeArrival({ job, run, state, atMs }: ParentRunEnd) {
   return { job, run, state, at: writeInstant(atMs) } satisfies JsonOut;
 }
 
 /** The run's overrides, under their job field names. They can be large, so lists omit them. */
-export function writeGiven({ change }: RunView): Readonly<Record<string, JsonOut>> {
+export function writeOverrides({ change }: RunView): Readonly<Record<string, JsonOut>> {
   if (change === undefined) return {};
   const { executorConfig, tags } = change;
   return {
@@ -146,7 +146,7 @@ export function readResult(text: string | null): JsonOut {
   try {
     const value = JSON.parse(text) as JsonOut;
     // Keep the original text if parsing changed it, for example by rounding numbers.
-    return JSON.stringify(value) === text ? value : new WrittenJson(text);
+    return JSON.stringify(value) === text ? value : new RawJson(text);
   } catch {
     // Return invalid JSON as a string rather than lose it.
     return text;
@@ -184,7 +184,7 @@ export function writeLeader(view: NodeView): Readonly<Record<string, JsonOut>> {
     version: view.version,
     address: view.address,
     executors: view.executors,
-    ...(view.drainedBy === undefined ? {} : { drained_by: callerText(view.drainedBy) }),
+    ...(view.drainedBy === undefined ? {} : { drained_by: formatCaller(view.drainedBy) }),
   };
 }
 

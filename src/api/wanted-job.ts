@@ -6,50 +6,50 @@ import { CATCH_UP_WINDOW_MS } from '../jobs/catch-up.ts';
 import type { Field } from '../jobs/field.ts';
 import type { JsonMap } from '../jobs/field-kinds.ts';
 import { isJsonMap } from '../jobs/field-kinds.ts';
-import { neededInputs } from '../jobs/inputs.ts';
+import { requiredInputs } from '../jobs/inputs.ts';
 import { fullJob, type Job, type Json, shortJob } from '../jobs/job.ts';
 import { JOB_FIELDS } from '../jobs/job-fields.ts';
 import { hasExecutor } from '../jobs/node-executors.ts';
 import { needsLevel9, parseSchedule } from '../jobs/schedule.ts';
 import { limitWarnings } from '../jobs/shared-limit.ts';
-import { parentField, startsBy } from '../jobs/starts-by.ts';
+import { parentField, triggersOf } from '../jobs/starts-by.ts';
 import { pastTimeWarning } from '../jobs/timing.ts';
-import type { Refusal, WantedJob } from '../scheduler/state/intent.ts';
+import type { DesiredJob, Refusal } from '../scheduler/state/intent.ts';
 import type { JobView } from '../scheduler/state/views.ts';
-import { type ApiContext, type Call, isPresent, mustBeKnownToAll } from './call.ts';
-import { hasTimesOfZone } from './document-times.ts';
+import { type ApiContext, type ApiRequest, isPresent, requireFeatureLevel } from './call.ts';
+import { hasLocalTimes } from './document-times.ts';
 import { type DocumentContext, readJobDocument } from './job-document.ts';
 import { parseJson, shorten } from './json-text.ts';
-import { receiverWarnings } from './message-operations.ts';
+import { channelWarnings } from './message-operations.ts';
 import { invalid, RefusalError } from './problem.ts';
 
 import { secretWarnings } from './secret-operations.ts';
 import { unknownFields, withFieldNames } from './unknown-fields.ts';
-import { withWrittenOptions } from './written-options.ts';
+import { withRawOptions } from './written-options.ts';
 
-export interface Wish extends WantedJob {
+export interface PreparedJob extends DesiredJob {
   readonly full: Job;
   readonly warnings: readonly string[];
   readonly unknownFieldCount: number;
 }
 
-export async function readWish(context: ApiContext, call: Call): Promise<Wish> {
-  const document = withWrittenOptions(parseJson(call.body), () => decodeText(call.body, 'the body'));
-  return wishOf(context, call, document);
+export async function readPreparedJob(context: ApiContext, request: ApiRequest): Promise<PreparedJob> {
+  const document = withRawOptions(parseJson(request.body), () => decodeText(request.body, 'the body'));
+  return prepareJob(context, request, document);
 }
 
-export async function wishOf(context: ApiContext, call: Call, document: Json): Promise<Wish> {
+export async function prepareJob(context: ApiContext, request: ApiRequest, document: Json): Promise<PreparedJob> {
   const { backend, zones, executors: own, programs, clock, messages } = context;
   const { defaultZone, defaultTargets, nodes, executors: others, level } = backend.facts();
   const executors = [...new Set([...own, ...others])];
   const known = programs === undefined ? {} : { programs };
-  const stored = hasTimesOfZone(document) ? await storedTimes(context, call, document) : {};
+  const stored = hasLocalTimes(document) ? await storedTimes(context, request, document) : {};
   const checking = { ...known, ...stored, zones, executors, defaultZone, defaultTargets, nodes, nowMs: clock.now() };
-  const { job, warnings } = readJobDocument(document, checking, call.name === '' ? undefined : call.name);
+  const { job, warnings } = readJobDocument(document, checking, request.name === '' ? undefined : request.name);
   if (level < 9 && needsLevel9(job.schedule)) {
-    await mustBeKnownToAll(context, `the schedule '${shorten(job.schedule, 60)}'`, 9);
+    await requireFeatureLevel(context, `the schedule '${shorten(job.schedule, 60)}'`, 9);
   }
-  const isRunAsked = isPresent(call.query, 'runoncreate');
+  const isRunAsked = isPresent(request.query, 'runoncreate');
   const whyNot = isRunAsked ? whyNotRun(job) : undefined;
   const notRun = whyNot === undefined ? [] : [`${whyNot}, so runoncreate does not run it`];
   return {
@@ -62,7 +62,7 @@ export async function wishOf(context: ApiContext, call: Call, document: Json): P
       ...earlyWarnings(job, level),
       ...recentTimeWarnings(job, level, checking.nowMs),
       ...(job.limits === null ? [] : limitWarnings(backend.storedLimits(), job.limits)),
-      ...receiverWarnings(job, messages),
+      ...channelWarnings(job, messages),
       ...secretWarnings(context, job),
       ...notRun,
     ],
@@ -71,17 +71,17 @@ export async function wishOf(context: ApiContext, call: Call, document: Json): P
 
 /** Returns why a manual run would be rejected. */
 function whyNotRun(job: Job): string | undefined {
-  if (job.disabled && startsBy(job).isScheduled) return 'the job is disabled';
-  const [missing] = neededInputs(job.inputs);
+  if (job.disabled && triggersOf(job).isScheduled) return 'the job is disabled';
+  const [missing] = requiredInputs(job.inputs);
   return missing === undefined ? undefined : `the job needs a value for its input ${missing}`;
 }
 
 async function storedTimes(
   { backend }: ApiContext,
-  call: Call,
+  request: ApiRequest,
   document: Json,
 ): Promise<Pick<DocumentContext, 'stored'>> {
-  const { name } = withFieldNames({ name: call.name, ...(document as JsonMap) });
+  const { name } = withFieldNames({ name: request.name, ...(document as JsonMap) });
   const view = typeof name === 'string' ? (await backend.job(name))?.job : undefined;
   return view === undefined ? {} : { stored: { ...view.job, zone: view.zone } };
 }
@@ -94,14 +94,14 @@ function earlyWarnings(job: Job, level: number): readonly string[] {
 
 /** Below level 9 an `@at` time within the last minute does not run. Older times always get a warning from the job check. */
 function recentTimeWarnings(job: Job, level: number, nowMs: number): readonly string[] {
-  const parsed = level < 9 && startsBy(job).isScheduled ? parseSchedule(job.schedule) : undefined;
+  const parsed = level < 9 && triggersOf(job).isScheduled ? parseSchedule(job.schedule) : undefined;
   if (parsed?.type !== 'schedule' || parsed.schedule.type !== 'at') return [];
   const ageMs = nowMs - parsed.schedule.atMs;
   return ageMs >= 0 && ageMs < CATCH_UP_WINDOW_MS ? [pastTimeWarning(job.schedule)] : [];
 }
 
 /** Adds warnings for fields that the stored job lacks. */
-export function warningsOf({ full, warnings }: Wish, { job }: JobView): readonly string[] {
+export function warningsOf({ full, warnings }: PreparedJob, { job }: JobView): readonly string[] {
   const stored = fullJob(job);
   const notKept = LATER_FIELDS.filter(([key]) => JSON.stringify(full[key]) !== JSON.stringify(stored[key])).map(
     ([, { json }]) =>
@@ -116,19 +116,19 @@ const LATER_FIELDS = (Object.entries(JOB_FIELDS) as [keyof Job, Field<unknown>][
 );
 
 /** The state machine does not say which parent is missing, so look it up. */
-export async function refusalOfPut({ backend }: ApiContext, wish: Wish, refusal: Omit<Refusal, 'type'>) {
+export async function putError({ backend }: ApiContext, prepared: PreparedJob, refusal: Omit<Refusal, 'type'>) {
   const missing: string[] = [];
   if (refusal.code === 'invalid' && refusal.field === undefined)
-    for (const parent of startsBy(wish.full).parents)
+    for (const parent of triggersOf(prepared.full).parents)
       if ((await backend.job(parent)) === undefined) missing.push(parent);
-  return refusalOf(wish, refusal, missing.length === 0 ? undefined : missing);
+  return jobError(prepared, refusal, missing.length === 0 ? undefined : missing);
 }
 
 /** Converts a state machine refusal, such as a missing parent or limit, into a validation error. */
-export function refusalOf(
-  { full }: Wish,
+export function jobError(
+  { full }: PreparedJob,
   { code, message, field }: Omit<Refusal, 'type'>,
-  parents = startsBy(full).parents,
+  parents = triggersOf(full).parents,
 ): CodedError {
   if (code !== 'invalid') return new RefusalError(code, message);
   const fault =

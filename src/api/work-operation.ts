@@ -1,5 +1,5 @@
 /** The `work` operation: a worker's long poll, which reports progress and results and receives new tasks. */
-import { CodedError, type Fault, noSuch } from '../base/errors.ts';
+import { CodedError, noSuch, type ValidationError } from '../base/errors.ts';
 import { membersOf, partsOf } from '../base/json-parts.ts';
 import { decodeText } from '../base/text.ts';
 import type { WorkerAnswer, WorkerCall, WorkerEnd, WorkerRun, WorkerTask } from '../executors/workers/worker-call.ts';
@@ -7,11 +7,11 @@ import { parseDuration } from '../jobs/duration.ts';
 import { isJsonMap } from '../jobs/field-kinds.ts';
 import { writeInstant } from '../jobs/instant.ts';
 import type { Json } from '../jobs/job.ts';
-import { readSaidRetry, SAID_RETRY } from '../jobs/retry.ts';
+import { RETRY_HINT_SYNTAX, readRetryHint } from '../jobs/retry.ts';
 import { progressOf } from '../jobs/work-progress.ts';
-import type { Answer, ApiContext, Call, WorkerPort } from './call.ts';
-import { type JsonOut, parseJson, shorten, shortenValue, WrittenJson } from './json-text.ts';
-import { FAULTS_MAX, invalid } from './problem.ts';
+import type { ApiContext, ApiRequest, ApiResponse, WorkerPort } from './call.ts';
+import { type JsonOut, parseJson, RawJson, shorten, shortenValue } from './json-text.ts';
+import { invalid, VALIDATION_ERRORS_MAX } from './problem.ts';
 import { readResult } from './views-json.ts';
 
 const JOBS_MAX = 100;
@@ -24,7 +24,7 @@ const TAGS_BYTES_MAX = 8 * 1024;
 /** Limit for `place` and `execution`, which the server issues. */
 const ID_LENGTH_MAX = 200;
 
-export async function doWork(context: ApiContext, { body }: Call): Promise<Answer> {
+export async function handleWorkerPoll(context: ApiContext, { body }: ApiRequest): Promise<ApiResponse> {
   const { workers, backend } = context;
   if (workers === null) throw new CodedError('internal', 'this server has no worker registry');
   const call = readWorkerCall(parseJson(body), decodeText(body, 'the body'));
@@ -37,7 +37,7 @@ export async function doWork(context: ApiContext, { body }: Call): Promise<Answe
     const advice = 'set its executor to worker, so that workers can process it';
     throw new CodedError('conflict', `job ${name} has the executor ${job.executor}: ${advice}`);
   }
-  return { status: 200, headers: {}, body: writeAnswer(await awaitWork(context, workers, call)) };
+  return { status: 200, headers: {}, body: writeWorkerResponse(await awaitWork(context, workers, call)) };
 }
 
 /** The token may be revoked, or a job may leave its scope, during the wait. */
@@ -67,7 +67,7 @@ type Document = Readonly<Record<string, Json>>;
 
 /** Throws `invalid`. `written` is the original JSON text, since parsing may round numbers in a result. */
 export function readWorkerCall(value: Json, written = JSON.stringify(value)): WorkerCall {
-  const faults: Fault[] = [];
+  const faults: ValidationError[] = [];
   const wrong = (field: string, found: Json | undefined, allowed: string): void => {
     faults.push({ field, value: shortenValue(found), allowed, message: `must be ${allowed}` });
   };
@@ -96,7 +96,7 @@ export function readWorkerCall(value: Json, written = JSON.stringify(value)): Wo
   const read = (list ?? [])
     .slice(0, RUNS_MAX)
     .map((run, index) => readRun(documentOf(run), texts[index] ?? '', `runs[${index}]`, wrong));
-  if (faults.length > 0) throw invalid('the worker request', faults.slice(0, FAULTS_MAX));
+  if (faults.length > 0) throw invalid('the worker request', faults.slice(0, VALIDATION_ERRORS_MAX));
   return {
     worker: worker as string,
     name: name as string,
@@ -134,8 +134,9 @@ function readEnd(
   wrong: (field: string, found: Json | undefined, allowed: string) => void,
 ): WorkerEnd {
   if (error !== null && typeof error !== 'string') wrong(`${field}.error`, error, 'a string');
-  const retryInMs = readSaidRetry(retry);
-  if (retry !== undefined && retry !== null && retryInMs === undefined) wrong(`${field}.retry`, retry, SAID_RETRY);
+  const retryInMs = readRetryHint(retry);
+  if (retry !== undefined && retry !== null && retryInMs === undefined)
+    wrong(`${field}.retry`, retry, RETRY_HINT_SYNTAX);
   return {
     result: result === undefined || result === null ? null : (membersOf(written).get('result') ?? null),
     error: error === null ? null : String(error) || 'failed',
@@ -157,7 +158,7 @@ function textsIn(value: Json | undefined): readonly string[] | undefined {
   return texts.length === value.length ? texts : undefined;
 }
 
-function writeAnswer({ place, start, stop, done, validMs }: WorkerAnswer): JsonOut {
+function writeWorkerResponse({ place, start, stop, done, validMs }: WorkerAnswer): JsonOut {
   return { place, start: start.map(writeTask), stop, done, valid_ms: validMs };
 }
 
@@ -166,7 +167,7 @@ function writeTask(task: WorkerTask): JsonOut {
   return {
     ...{ execution, run, job, attempt, fence },
     scheduled_at: scheduledAtMs === null ? null : writeInstant(scheduledAtMs),
-    input: input === '' ? null : new WrittenJson(input),
+    input: input === '' ? null : new RawJson(input),
     parents: parents.map((parent) => ({ ...parent, result: readResult(parent.result) })),
     timeout_ms: timeoutMs,
     again: isTriedAgain,

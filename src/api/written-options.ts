@@ -3,10 +3,10 @@ import { compactJson, membersOf, partsOf } from '../base/json-parts.ts';
 import type { ParsedText } from '../base/text.ts';
 import { isJsonMap, type Json, type JsonMap } from '../jobs/field-kinds.ts';
 import { inputText, WRITTEN_INPUT, withInput } from '../jobs/written-input.ts';
-import { type JsonOut, WrittenJson } from './json-text.ts';
+import { type JsonOut, RawJson } from './json-text.ts';
 
 /** `text` returns the document's source, and is called only when needed. */
-export function withWrittenOptions(document: Json, text: () => string): Json {
+export function withRawOptions(document: Json, text: () => string): Json {
   if (!isJsonMap(document)) return document;
   const fields = Object.entries(document).map(([name, value]) => {
     const isConfig = name.toLowerCase() === 'executor_config' && isJsonMap(value);
@@ -21,18 +21,18 @@ export function writeOptions(config: JsonMap): Readonly<Record<string, JsonOut>>
   const { [WRITTEN_INPUT]: written, ...options } = config;
   const { input } = options;
   if (written === undefined || input === undefined) return config;
-  return { ...options, input: new WrittenJson(inputText(input, written)) };
+  return { ...options, input: new RawJson(inputText(input, written)) };
 }
 
 /** Takes a result of `parseJsonTexts`: one document or a list. */
-export function withWrittenTexts({ value, text }: ParsedText): unknown {
-  if (!Array.isArray(value)) return withWrittenOptions(value as Json, () => text);
+export function withRawTexts({ value, text }: ParsedText): unknown {
+  if (!Array.isArray(value)) return withRawOptions(value as Json, () => text);
   let items: readonly string[] | undefined;
-  const textAt = (place: number) => () => {
+  const textAt = (index: number) => () => {
     items ??= partsOf(text);
-    return items[place] ?? '';
+    return items[index] ?? '';
   };
-  return value.map((item: Json, place) => withWrittenOptions(item, textAt(place)));
+  return value.map((item: Json, index) => withRawOptions(item, textAt(index)));
 }
 
 function withTexts(config: JsonMap, texts: ReadonlyMap<string, string>): JsonMap {

@@ -5,7 +5,7 @@ export interface BackupStore {
   /** The location for messages, without credentials. */
   readonly place: string;
   /** Lists the files whose names start with the prefix. */
-  list(beginning: string): Promise<readonly StoredFile[]>;
+  list(prefix: string): Promise<readonly StoredFile[]>;
   /** Stores a file, which becomes visible only once it is complete. Returns its size. */
   put(name: string, bytes: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<number>;
   remove(name: string): Promise<void>;

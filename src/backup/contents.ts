@@ -1,5 +1,5 @@
 /** Summarises a backup's contents while it is streamed. */
-import { isOver } from '../jobs/pause.ts';
+import { hasPauseEnded } from '../jobs/pause.ts';
 import { decodeRow } from '../scheduler/state/row-bytes.ts';
 import { keys } from '../scheduler/state/row-keys.ts';
 import type { JobRow, MetaRow } from '../scheduler/state/rows.ts';
@@ -45,7 +45,7 @@ export class BackupContents {
       const { limits = [], pauses = [], loggedMs } = decodeRow<MetaRow>(Buffer.from(value));
       this.counts.limits = limits.length;
       // The state keeps expired pauses for a while.
-      this.counts.pauses = pauses.filter((pause) => !isOver(pause, loggedMs)).length;
+      this.counts.pauses = pauses.filter((pause) => !hasPauseEnded(pause, loggedMs)).length;
     }
     if (this.jobs === undefined || !key.startsWith(COUNTED.jobs)) return;
     const { job, zone } = decodeRow<JobRow>(Buffer.from(value));

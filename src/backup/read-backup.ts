@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { CodedError } from '../base/errors.ts';
-import { isPartial, WHY_PARTIAL } from '../scheduler/state/restored.ts';
+import { isPartial, PARTIAL_BACKUP_MESSAGE } from '../scheduler/state/restored.ts';
 import { decodeRow } from '../scheduler/state/row-bytes.ts';
 import { keys } from '../scheduler/state/row-keys.ts';
 import type { MetaRow } from '../scheduler/state/rows.ts';
@@ -20,15 +20,15 @@ const NEWLINE = 0x0a;
 export async function* readBackup(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<readonly BackupItem[]> {
   const hash = createHash('sha256');
   const seen = { rows: 0, outputs: 0, missing: 0 };
-  let isBegun = false;
+  let hasHead = false;
   let isEnded = false;
-  for await (const lines of linesOf(unpacked(bytes))) {
+  for await (const lines of linesOf(decompressed(bytes))) {
     const items: BackupItem[] = [];
     for (const line of lines) {
       const item = readItem(line.toString('utf8'));
-      if (!isBegun && item?.type !== 'head') throw foreign();
-      if (item === undefined || isEnded || (isBegun && item.type === 'head')) throw damaged();
-      isBegun = true;
+      if (!hasHead && item?.type !== 'head') throw notABackup();
+      if (item === undefined || isEnded || (hasHead && item.type === 'head')) throw damaged();
+      hasHead = true;
       if (item.type === 'end') {
         isEnded = true;
         check(item.end, { ...seen, sha256: hash.digest('hex') });
@@ -42,8 +42,8 @@ export async function* readBackup(bytes: AsyncIterable<Uint8Array>): AsyncGenera
     }
     yield items;
   }
-  if (!isBegun) throw foreign();
-  if (!isEnded) throw cutOff();
+  if (!hasHead) throw notABackup();
+  if (!isEnded) throw truncated();
 }
 
 function check(written: BackupEnd, found: BackupEnd): void {
@@ -54,17 +54,17 @@ function check(written: BackupEnd, found: BackupEnd): void {
 /** Servers before 0.9.0 could take a backup in the middle of a restore. */
 function checkWhole({ key, value }: BackupRow): void {
   if (key === keys.meta && isPartial(decodeRow<MetaRow>(Buffer.from(value))))
-    throw new CodedError('invalid', WHY_PARTIAL);
+    throw new CodedError('invalid', PARTIAL_BACKUP_MESSAGE);
 }
 
-const foreign = () => new CodedError('invalid', 'it is not a Carillon backup');
+const notABackup = () => new CodedError('invalid', 'it is not a Carillon backup');
 const damaged = (cause?: unknown) =>
   new CodedError('invalid', 'it is damaged or was changed: its content does not match its checksum', { cause });
-const cutOff = (cause?: unknown) =>
+const truncated = (cause?: unknown) =>
   new CodedError('invalid', 'it is cut off: its end is missing, as after a copy that was interrupted', { cause });
 
 /** Also accepts a file that is already decompressed. */
-async function* unpacked(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+async function* decompressed(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const source = bytes[Symbol.asyncIterator]();
   try {
     const first = await source.next();
@@ -95,7 +95,7 @@ async function* gunzipped(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint
     for await (const chunk of gunzip) yield chunk as Buffer;
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
-    if (code === 'Z_BUF_ERROR') throw cutOff(cause);
+    if (code === 'Z_BUF_ERROR') throw truncated(cause);
     throw code?.startsWith('Z_') === true ? damaged(cause) : cause;
   }
 }
@@ -118,7 +118,7 @@ async function* linesOf(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<readon
     if (from < chunk.length) {
       parts.push(chunk.subarray(from));
       waiting += chunk.length - from;
-      if (waiting > LINE_BYTES_MAX) throw foreign();
+      if (waiting > LINE_BYTES_MAX) throw notABackup();
     }
     if (lines.length > 0) yield lines;
   }

@@ -27,10 +27,10 @@ export interface ScheduleOptions {
   readonly tellPeople: (text: string) => void;
 }
 
-const LOOK_MS = 5_000;
+const POLL_MS = 5_000;
 const RETRY_MS = 5 * 60_000;
 /** The timeout for a whole backup. While its snapshot is open, the disk keeps the old version of every changed row. */
-const TAKES_MS_MAX = 6 * 3_600_000;
+const BACKUP_TIMEOUT_MS = 6 * 3_600_000;
 
 interface Newest {
   /** Null if there is no backup. */
@@ -39,18 +39,18 @@ interface Newest {
 }
 
 /** Starts the schedule. Returns a function that stops it and aborts any running backup. */
-export function keepBackups(options: ScheduleOptions): () => void {
+export function startBackupSchedule(options: ScheduleOptions): () => void {
   const ending = new AbortController();
   const schedule = new BackupSchedule(options, ending.signal);
   const { clock } = options;
   const later = (): Timer =>
     clock.after(
-      LOOK_MS,
+      POLL_MS,
       () => {
         timer = later();
         void schedule.look();
       },
-      LOOK_MS / 10,
+      POLL_MS / 10,
     );
   let timer = later();
   return () => {
@@ -67,7 +67,7 @@ export class BackupSchedule {
   /** When the next missing backup is or was due; null if not computed. */
   #dueMs: number | null = null;
   #retryAtMs = 0;
-  #hasTold = false;
+  #hasNotified = false;
   #isWorking = false;
 
   constructor(options: ScheduleOptions, signal: AbortSignal) {
@@ -83,9 +83,9 @@ export class BackupSchedule {
       this.#dueMs = null;
       this.#retryAtMs = 0;
     } else if (this.#isDue() && !this.#isWorking && clock.now() >= this.#retryAtMs) {
-      await this.#try().catch((error: unknown) => this.#fail(error));
+      await this.#attempt().catch((error: unknown) => this.#fail(error));
     }
-    this.#show();
+    this.#publishMetrics();
   }
 
   #isDue(): boolean {
@@ -96,10 +96,10 @@ export class BackupSchedule {
   }
 
   /** Attempts never overlap, even after a timeout: a stalled file system would block one thread per attempt. */
-  async #try(): Promise<void> {
+  async #attempt(): Promise<void> {
     const slow = new AbortController();
-    const timer = this.#options.clock.after(TAKES_MS_MAX, () =>
-      slow.abort(new Error(`it timed out after ${TAKES_MS_MAX / 3_600_000} hours`)),
+    const timer = this.#options.clock.after(BACKUP_TIMEOUT_MS, () =>
+      slow.abort(new Error(`it timed out after ${BACKUP_TIMEOUT_MS / 3_600_000} hours`)),
     );
     const isLate = new Promise<never>((_resolve, reject) => {
       slow.signal.addEventListener('abort', () => reject(slow.signal.reason));
@@ -122,7 +122,7 @@ export class BackupSchedule {
     const bytes = await store.put(name, await take(), signal);
     this.#newest = { atMs: nowMs, bytes };
     this.#dueMs = null;
-    this.#hasTold = false;
+    this.#hasNotified = false;
     log.info(`backup ${name} is in ${store.place}`, { bytes, ms: clock.now() - nowMs });
     await this.#removeOld().catch((error: unknown) =>
       log.warn(`old backups in ${store.place} could not be removed: ${messageOf(error)}`),
@@ -135,8 +135,8 @@ export class BackupSchedule {
     this.#retryAtMs = clock.now() + RETRY_MS;
     const text = `The backup of cluster ${cluster} to ${store.place} failed: ${messageOf(error)}`;
     log.error(`${text}; the next try ${this.#isWorking ? 'comes once this one has ended' : 'is in 5 minutes'}`);
-    if (!this.#hasTold) tellPeople(text);
-    this.#hasTold = true;
+    if (!this.#hasNotified) tellPeople(text);
+    this.#hasNotified = true;
   }
 
   async #findNewest(): Promise<Newest> {
@@ -163,7 +163,7 @@ export class BackupSchedule {
   }
 
   /** Only the leader exports these metrics, so that each series appears once. */
-  #show(): void {
+  #publishMetrics(): void {
     const { metrics, clock, isLeader } = this.#options;
     const nowMs = clock.now();
     const show = (name: string, value: number | undefined): void =>

@@ -13,14 +13,14 @@ import { HASH_KEY, hashRow } from '../scheduler/state/state.ts';
 import { endOfPrefix, type Row, type StorageSnapshot } from '../store/storage.ts';
 import type { BackupHead, BackupItem, BackupOutput } from './backup-format.ts';
 
-export interface BackupWanted {
+export interface BackupScope {
   /** Only what can be imported into another cluster: no history, tokens or secrets. */
   readonly isJobsOnly: boolean;
   /** Include full outputs. The rows hold only the last 4 KiB. */
   readonly hasOutputs: boolean;
 }
 
-export interface StateSource extends BackupWanted, Pick<BackupHead, 'uuid' | 'version'> {
+export interface StateSource extends BackupScope, Pick<BackupHead, 'uuid' | 'version'> {
   /** The snapshot is always closed, even on failure. */
   readonly takeSnapshot: () => StorageSnapshot;
   readonly clock: Clock;
@@ -32,13 +32,13 @@ export interface StateSource extends BackupWanted, Pick<BackupHead, 'uuid' | 've
 const ALL_ROWS = [''];
 const JOBS_ONLY = ['calendar/', 'job/', keys.meta, 'status/'];
 const ROWS_PER_PAGE = 200;
-const OUTPUTS_AT_ONCE = 8;
+const OUTPUT_CONCURRENCY = 8;
 /** At this rate a 1 GB backup takes about a minute and a quarter of a core. */
 const BYTES_PER_MS = 16 * 1024;
 
 export async function* stateItems(source: StateSource): AsyncGenerator<readonly BackupItem[]> {
   const { isJobsOnly, hasOutputs } = source;
-  const pace = new Pace(source.clock);
+  const throttle = new Throttle(source.clock);
   const snapshot = source.takeSnapshot();
   try {
     const head = await readHead(snapshot, source);
@@ -49,7 +49,7 @@ export async function* stateItems(source: StateSource): AsyncGenerator<readonly 
         const kept = rows.filter(({ key }) => key !== HASH_KEY);
         for (const { key, value } of kept) if (key !== keys.meta) sum = (sum + hashRow(key, value)) >>> 0;
         yield kept.map(({ key, value }) => ({ type: 'row', row: { key, value: textOf(value) } }));
-        await pace.rest(rows.reduce((bytes, { value }) => bytes + value.length, 0));
+        await throttle.rest(rows.reduce((bytes, { value }) => bytes + value.length, 0));
       }
     }
     if (!isJobsOnly && sum !== head.rowHash) throw damaged(head);
@@ -57,7 +57,7 @@ export async function* stateItems(source: StateSource): AsyncGenerator<readonly 
     for await (const rows of pagesOf(snapshot, 'execution/')) {
       for await (const outputs of readOutputs(source, rows)) {
         yield outputs.map((output) => ({ type: 'output', output }));
-        await pace.rest(outputs.reduce((bytes, output) => bytes + (output.bytes?.length ?? 0), 0));
+        await throttle.rest(outputs.reduce((bytes, output) => bytes + (output.bytes?.length ?? 0), 0));
       }
     }
   } finally {
@@ -96,8 +96,8 @@ async function* readOutputs(source: StateSource, rows: readonly Row[]): AsyncGen
     .map(({ value }) => decodeRow<ExecutionRow>(value))
     .filter(({ storedBytes, outputTail }) => storedBytes > Buffer.byteLength(outputTail))
     .map(({ id }) => id);
-  for (let from = 0; from < executions.length; from += OUTPUTS_AT_ONCE) {
-    const some = executions.slice(from, from + OUTPUTS_AT_ONCE);
+  for (let from = 0; from < executions.length; from += OUTPUT_CONCURRENCY) {
+    const some = executions.slice(from, from + OUTPUT_CONCURRENCY);
     yield await Promise.all(
       some.map(async (execution) => ({ execution, bytes: (await source.readOutput(execution)) ?? null })),
     );
@@ -127,7 +127,7 @@ function textOf(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8');
 }
 
-class Pace {
+class Throttle {
   readonly #clock: Clock;
   #dueMs = 0;
 

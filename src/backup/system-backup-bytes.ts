@@ -8,8 +8,8 @@ import { isS3, openS3Store, readS3File } from './system-s3-store.ts';
 const CHUNK_BYTES = 256 * 1024;
 
 /** `location` is a directory or `s3://bucket/prefix`. */
-export function openStore(place: string): BackupStore {
-  return isS3(place) ? openS3Store(place, process.env) : openFolderStore(place);
+export function openStore(location: string): BackupStore {
+  return isS3(location) ? openS3Store(location, process.env) : openFolderStore(location);
 }
 
 /** `path` is a file, `s3://bucket/key`, or `-` for standard input. */
@@ -21,11 +21,11 @@ export async function* readBytes(path: string): AsyncGenerator<Uint8Array> {
   } catch (cause) {
     const { code, syscall } = cause as NodeJS.ErrnoException;
     if (syscall === undefined) throw cause;
-    throw new CodedError('invalid', UNREAD.get(code) ?? `it cannot be read: ${code}`, { cause });
+    throw new CodedError('invalid', READ_ERRORS.get(code) ?? `it cannot be read: ${code}`, { cause });
   }
 }
 
-const UNREAD: ReadonlyMap<string | undefined, string> = new Map([
+const READ_ERRORS: ReadonlyMap<string | undefined, string> = new Map([
   ['ENOENT', 'there is no such file'],
   ['EACCES', 'permission denied'],
   ['EISDIR', 'it is a directory'],

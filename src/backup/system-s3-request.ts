@@ -4,7 +4,7 @@ import { request as httpsRequest } from 'node:https';
 import { setTimeout as pause } from 'node:timers/promises';
 import { CodedError, messageOf } from '../base/errors.ts';
 import { http } from '../base/system-http.ts';
-import { ADDRESS_MS, trustedAuthorities } from '../base/system-outgoing.ts';
+import { CONNECT_ATTEMPT_MS, trustedCas } from '../base/system-outgoing.ts';
 
 export interface S3Account {
   /** The bucket's URL, without a trailing slash. */
@@ -31,17 +31,17 @@ export interface S3Reply {
   readonly body: Buffer;
 }
 
-const TRIES = 4;
-const SILENCE_MS = 60_000;
+const ATTEMPTS_MAX = 4;
+const IDLE_TIMEOUT_MS = 60_000;
 const REPLY_BYTES_MAX = 8 * 1024 * 1024;
 /** Error codes that are retried although their status is below 500. */
-const PASSING: readonly (string | undefined)[] = ['RequestTimeout', 'OperationAborted'];
+const TRANSIENT_CODES: readonly (string | undefined)[] = ['RequestTimeout', 'OperationAborted'];
 
 /** Sends a signed request and retries transient failures. Throws with the store's error code and message. */
-export async function askS3(account: S3Account, request: S3Request): Promise<S3Reply> {
+export async function requestS3(account: S3Account, request: S3Request): Promise<S3Reply> {
   for (let tries = 1; ; tries += 1) {
     const reply = await send(account, request).catch((error: unknown) => {
-      if (tries === TRIES || request.signal?.aborted === true) throw error;
+      if (tries === ATTEMPTS_MAX || request.signal?.aborted === true) throw error;
       return undefined;
     });
     if (reply !== undefined) {
@@ -50,20 +50,23 @@ export async function askS3(account: S3Account, request: S3Request): Promise<S3R
       // checked.
       const isDone = status < 300 && (request.method === 'GET' || !body.includes('<Error>'));
       if (isDone) return reply;
-      const isPassing =
-        status >= 500 || status === 429 || status < 300 || PASSING.includes(elementsOf(String(body), 'Code')[0]);
-      if (!isPassing || tries === TRIES) throw refusal(request, reply);
+      const isTransient =
+        status >= 500 ||
+        status === 429 ||
+        status < 300 ||
+        TRANSIENT_CODES.includes(elementsOf(String(body), 'Code')[0]);
+      if (!isTransient || tries === ATTEMPTS_MAX) throw responseError(request, reply);
     }
     await pause(2 ** tries * 250, undefined, request.signal === undefined ? {} : { signal: request.signal });
   }
 }
 
-function refusal({ method, key }: S3Request, { status, headers, body }: S3Reply): CodedError {
+function responseError({ method, key }: S3Request, { status, headers, body }: S3Reply): CodedError {
   const text = String(body);
   const [code, message, region, endpoint] = ['Code', 'Message', 'Region', 'Endpoint'].map(
     (name) => elementsOf(text, name)[0],
   );
-  const words = [code, message].filter(Boolean).join(': ') || text.slice(0, 200);
+  const detail = [code, message].filter(Boolean).join(': ') || text.slice(0, 200);
   const isElsewhere = status === 301 || status === 307 || code === 'AuthorizationHeaderMalformed';
   const home = headers['x-amz-bucket-region'] ?? region;
   const place =
@@ -71,7 +74,7 @@ function refusal({ method, key }: S3Request, { status, headers, body }: S3Reply)
   const advice = isElsewhere && (home ?? endpoint) !== undefined ? `; the bucket is ${place}` : '';
   return new CodedError(
     'invalid',
-    `the store answered ${status} to ${method} ${key || 'the bucket'}${words === '' ? '' : `: ${words}`}${advice}`,
+    `the store answered ${status} to ${method} ${key || 'the bucket'}${detail === '' ? '' : `: ${detail}`}${advice}`,
   );
 }
 
@@ -104,15 +107,15 @@ async function send({ url: base, ...account }: S3Account, request: S3Request): P
       method,
       headers: { ...Object.fromEntries(headers), 'Content-Length': body.length },
       agent: false,
-      timeout: SILENCE_MS,
-      autoSelectFamilyAttemptTimeout: ADDRESS_MS,
+      timeout: IDLE_TIMEOUT_MS,
+      autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS,
       ...(signal === undefined ? {} : { signal }),
     };
     const outgoing =
       url.protocol === 'https:'
-        ? httpsRequest(url, { ...options, ca: trustedAuthorities().certificates })
+        ? httpsRequest(url, { ...options, ca: trustedCas().certificates })
         : http.request(url, options);
-    outgoing.on('timeout', () => outgoing.destroy(new Error(`no answer within ${SILENCE_MS / 1_000} s`)));
+    outgoing.on('timeout', () => outgoing.destroy(new Error(`no answer within ${IDLE_TIMEOUT_MS / 1_000} s`)));
     outgoing.on('error', (cause) => reject(new CodedError('invalid', `${url.host}: ${messageOf(cause)}`, { cause })));
     outgoing.on('response', (response) => {
       const chunks: Buffer[] = [];

@@ -1,41 +1,41 @@
 import { CodedError } from '../base/errors.ts';
 import type { BackupStore, StoredFile } from './backup-store.ts';
-import { askS3, elementsOf, type S3Account } from './system-s3-request.ts';
+import { elementsOf, requestS3, type S3Account } from './system-s3-request.ts';
 
 /** Each part is buffered in memory. S3 allows 10,000 parts of at least 5 MiB. */
 const PART_BYTES = 16 * 1024 * 1024;
 const READ_BYTES = 4 * 1024 * 1024;
 const PAGES_MAX = 1_000;
 
-export function isS3(place: string): boolean {
-  return /^s3:/i.test(place);
+export function isS3(location: string): boolean {
+  return /^s3:/i.test(location);
 }
 
 /** Returns the required environment variables that are not set. */
-export function missingForS3(place: string, environment: NodeJS.ProcessEnv): readonly string[] {
-  return isS3(place) ? ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'].filter((name) => !environment[name]) : [];
+export function missingForS3(location: string, environment: NodeJS.ProcessEnv): readonly string[] {
+  return isS3(location) ? ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'].filter((name) => !environment[name]) : [];
 }
 
 /** `location` is `s3://bucket/prefix`. */
-export function openS3Store(place: string, environment: NodeJS.ProcessEnv, partBytes = PART_BYTES): BackupStore {
-  const { account, path } = readPlace(place, environment);
+export function openS3Store(location: string, environment: NodeJS.ProcessEnv, partBytes = PART_BYTES): BackupStore {
+  const { account, path } = parseS3Location(location, environment);
   const prefix = path === '' ? '' : `${path}/`;
   const put = async (key: string, parts: AsyncIterator<Uint8Array>, signal: AbortSignal): Promise<number> => {
     const first = await parts.next();
     const second = await parts.next();
     const body = first.done === true ? new Uint8Array(0) : first.value;
     if (second.done === true) {
-      await askS3(account, { method: 'PUT', key, body, signal });
+      await requestS3(account, { method: 'PUT', key, body, signal });
       return body.length;
     }
-    const begun = await askS3(account, { method: 'POST', key, query: { uploads: '' }, signal });
+    const begun = await requestS3(account, { method: 'POST', key, query: { uploads: '' }, signal });
     const uploadId = elementsOf(String(begun.body), 'UploadId')[0] ?? '';
     try {
       const etags: string[] = [];
       let bytes = 0;
       const send = async (part: Uint8Array): Promise<void> => {
         const query = { partNumber: String(etags.length + 1), uploadId };
-        const { headers } = await askS3(account, { method: 'PUT', key, query, body: part, signal });
+        const { headers } = await requestS3(account, { method: 'PUT', key, query, body: part, signal });
         etags.push(headers.etag ?? '');
         bytes += part.length;
       };
@@ -44,23 +44,23 @@ export function openS3Store(place: string, environment: NodeJS.ProcessEnv, partB
         await send(next.value);
       const listed = etags.map((etag, at) => `<Part><PartNumber>${at + 1}</PartNumber><ETag>${etag}</ETag></Part>`);
       const whole = Buffer.from(`<CompleteMultipartUpload>${listed.join('')}</CompleteMultipartUpload>`);
-      await askS3(account, { method: 'POST', key, query: { uploadId }, body: whole, signal });
+      await requestS3(account, { method: 'POST', key, query: { uploadId }, body: whole, signal });
       return bytes;
     } catch (error) {
       // Abort the upload, or its parts would remain and be billed.
-      await askS3(account, { method: 'DELETE', key, query: { uploadId } }).catch(() => {});
+      await requestS3(account, { method: 'DELETE', key, query: { uploadId } }).catch(() => {});
       throw error;
     }
   };
   return {
-    place: `s3://${place.slice('s3://'.length)}`,
-    async list(beginning) {
+    place: `s3://${location.slice('s3://'.length)}`,
+    async list(namePrefix) {
       const files: StoredFile[] = [];
       let token: string | undefined;
       for (let page = 0; page < PAGES_MAX; page += 1) {
         const more = token === undefined ? {} : { 'continuation-token': token };
-        const query = { 'list-type': '2', prefix: `${prefix}${beginning}`, ...more };
-        const text = String((await askS3(account, { method: 'GET', key: '', query })).body);
+        const query = { 'list-type': '2', prefix: `${prefix}${namePrefix}`, ...more };
+        const text = String((await requestS3(account, { method: 'GET', key: '', query })).body);
         const sizes = elementsOf(text, 'Size').map(Number);
         for (const [at, key] of elementsOf(text, 'Key').entries())
           files.push({ name: key.slice(prefix.length), bytes: sizes[at] ?? 0 });
@@ -79,7 +79,7 @@ export function openS3Store(place: string, environment: NodeJS.ProcessEnv, partB
       }
     },
     async remove(name) {
-      await askS3(account, { method: 'DELETE', key: `${prefix}${name}` });
+      await requestS3(account, { method: 'DELETE', key: `${prefix}${name}` });
     },
   };
 }
@@ -89,19 +89,19 @@ export function openS3Store(place: string, environment: NodeJS.ProcessEnv, partB
  * Fails if the object is replaced meanwhile.
  */
 export async function* readS3File(
-  place: string,
+  location: string,
   environment: NodeJS.ProcessEnv,
   readBytes = READ_BYTES,
 ): AsyncGenerator<Uint8Array> {
-  const { account, path: key } = readPlace(place, environment);
+  const { account, path: key } = parseS3Location(location, environment);
   let same = {};
   for (let from = 0, size = 1; from < size; ) {
     const headers = { Range: `bytes=${from}-${from + readBytes - 1}`, ...same };
-    const { headers: told, body } = await askS3(account, { method: 'GET', key, headers });
+    const { headers: responseHeaders, body } = await requestS3(account, { method: 'GET', key, headers });
     yield body;
     from += body.length;
-    size = Number(told['content-range']?.split('/')[1] ?? from);
-    if (told.etag !== undefined) same = { 'If-Match': told.etag };
+    size = Number(responseHeaders['content-range']?.split('/')[1] ?? from);
+    if (responseHeaders.etag !== undefined) same = { 'If-Match': responseHeaders.etag };
   }
 }
 
@@ -120,13 +120,13 @@ async function* inParts(bytes: AsyncIterable<Uint8Array>, partBytes: number): As
   return undefined;
 }
 
-function readPlace(
-  place: string,
+function parseS3Location(
+  location: string,
   environment: NodeJS.ProcessEnv,
 ): { readonly account: S3Account; readonly path: string } {
-  const missing = missingForS3(place, environment);
+  const missing = missingForS3(location, environment);
   if (missing.length > 0) throw new CodedError('invalid', `S3 needs ${missing.join(' and ')} in the environment`);
-  const [, bucket = '', path = ''] = /^s3:\/\/([^/]+)\/*(.*?)\/*$/i.exec(place) ?? [];
+  const [, bucket = '', path = ''] = /^s3:\/\/([^/]+)\/*(.*?)\/*$/i.exec(location) ?? [];
   const {
     AWS_ACCESS_KEY_ID: accessKeyId = '',
     AWS_SECRET_ACCESS_KEY: secretAccessKey = '',

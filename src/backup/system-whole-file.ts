@@ -5,17 +5,17 @@ import { basename, dirname, join } from 'node:path';
 import { syncDirectory } from '../store/system-sync.ts';
 
 /** The suffix of an incomplete file. */
-export const PART = '.part';
+export const PARTIAL_SUFFIX = '.part';
 
 /**
  * Atomically writes a file that only its owner can read. It has a temporary name until it is complete and synced, and
  * is deleted if `fill` fails or the process exits.
  */
-export async function writeWhole<Result>(
+export async function writeFileAtomically<Result>(
   path: string,
   fill: (write: (bytes: Uint8Array) => Promise<void>) => Promise<Result>,
 ): Promise<Result> {
-  const part = join(dirname(path), `.${basename(path)}-${randomBytes(4).toString('hex')}${PART}`);
+  const part = join(dirname(path), `.${basename(path)}-${randomBytes(4).toString('hex')}${PARTIAL_SUFFIX}`);
   const file = await open(part, 'wx', 0o600);
   const drop = (): void => rmSync(part, { force: true });
   process.once('exit', drop);

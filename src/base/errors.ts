@@ -43,7 +43,7 @@ export const ERROR_REASONS = [
 export type ErrorReason = (typeof ERROR_REASONS)[number];
 
 /** An invalid field: its name, its value, and what is allowed. */
-export interface Fault {
+export interface ValidationError {
   readonly field: string;
   readonly value: unknown;
   readonly allowed: string;
@@ -54,7 +54,7 @@ export interface Fault {
 /** Carillon's error class. It is serialised between threads and nodes as `{ code, message, faults }`. */
 export class CodedError extends Error {
   readonly code: ErrorCode;
-  readonly faults: readonly Fault[];
+  readonly faults: readonly ValidationError[];
   readonly reason: ErrorReason | undefined;
 
   constructor(
@@ -62,7 +62,7 @@ export class CodedError extends Error {
     message: string,
     options: {
       readonly cause?: unknown;
-      readonly faults?: readonly Fault[];
+      readonly faults?: readonly ValidationError[];
       readonly reason?: ErrorReason | undefined;
     } = {},
   ) {

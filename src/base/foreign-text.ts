@@ -1,15 +1,15 @@
 /** Recognises formats that users send by mistake instead of JSON, so that the error can say how to convert them. */
 
 /** Only the start of the text is examined. */
-const LOOK_CHARACTERS = 8_192;
+const SAMPLE_CHARACTERS = 8_192;
 
 /**
  * Returns the format and a remedy, worded to follow "it looks like", such as "YAML: yq -o=json FILE writes it as JSON".
  * Returns undefined for malformed JSON or an unknown format.
  */
-export function describeForeign(text: string): string | undefined {
+export function describeFormat(text: string): string | undefined {
   const lines = text
-    .slice(0, LOOK_CHARACTERS)
+    .slice(0, SAMPLE_CHARACTERS)
     .trimStart()
     .split(/\r?\n/)
     .filter((line) => !/^\s*(?:#.*)?$/.test(line));
@@ -17,13 +17,13 @@ export function describeForeign(text: string): string | undefined {
 }
 
 /** If the bytes are compressed, returns the format and the tool that unpacks it. */
-export function describePacked(bytes: Uint8Array): string | undefined {
-  const begin = Buffer.from(bytes.subarray(0, 6)).toString('hex');
-  const format = PACKED.find(([magic]) => magic.test(begin));
+export function describeCompression(bytes: Uint8Array): string | undefined {
+  const head = Buffer.from(bytes.subarray(0, 6)).toString('hex');
+  const format = COMPRESSED.find(([magic]) => magic.test(head));
   return format && `is compressed with ${format[1]}: unpack it first with ${format[2]}`;
 }
 
-const PACKED: readonly (readonly [magic: RegExp, format: string, tool: string])[] = [
+const COMPRESSED: readonly (readonly [magic: RegExp, format: string, tool: string])[] = [
   [/^1f8b/, 'gzip', 'gunzip'],
   [/^504b0304/, 'zip', 'unzip'],
   [/^28b52ffd/, 'zstd', 'unzstd'],

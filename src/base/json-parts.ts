@@ -3,24 +3,24 @@
 const STRING = String.raw`"(?:[^"\\]+|\\.)*"`;
 const TOKENS = new RegExp(`${STRING}|[{}[\\],]`, 'gs');
 const NAME = new RegExp(`^(${STRING})\\s*:\\s*(.*)$`, 's');
-const BLANKS = new RegExp(`(${STRING})|\\s+`, 'gs');
+const WHITESPACE = new RegExp(`(${STRING})|\\s+`, 'gs');
 
 /** Returns the source text of each array item or object member. `text` must be valid JSON. */
 export function partsOf(text: string): readonly string[] {
   const parts: string[] = [];
   let depth = 0;
-  let begin = 0;
+  let start = 0;
   for (const { 0: token, index } of text.matchAll(TOKENS)) {
     if (token.startsWith('"')) continue;
     if (token === '{' || token === '[') {
       depth += 1;
-      if (depth === 1) begin = index + 1;
+      if (depth === 1) start = index + 1;
       continue;
     }
     if (depth === 1) {
-      const part = text.slice(begin, index).trim();
+      const part = text.slice(start, index).trim();
       if (part !== '') parts.push(part);
-      begin = index + 1;
+      start = index + 1;
     }
     if (token !== ',') depth -= 1;
   }
@@ -49,7 +49,7 @@ export function parseExactly(text: string): unknown {
 
 /** Formats like `JSON.stringify`, but preserves number literals, member order and duplicate keys. */
 export function compactJson(text: string): string {
-  return text.replace(BLANKS, (_all, quoted: string | undefined) =>
+  return text.replace(WHITESPACE, (_all, quoted: string | undefined) =>
     quoted === undefined ? '' : JSON.stringify(JSON.parse(quoted)),
   );
 }

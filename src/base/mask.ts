@@ -59,7 +59,7 @@ export class Mask {
     const left = bytes.length - at;
     if (left === 1) return { length: 0, isCut: !isEnd && this.#isFirst[bytes[at] as number] === 1 };
     const start = startAt(bytes, at);
-    if (this.#isStart[start] === 0) return NOTHING;
+    if (this.#isStart[start] === 0) return NO_MATCH;
     for (const needle of this.#byStart.get(start) ?? []) {
       const length = Math.min(left, needle.length);
       if (bytes.compare(needle, 0, length, at, at + length) !== 0) continue;
@@ -67,30 +67,30 @@ export class Mask {
       if (!isEnd) return { length: 0, isCut: true };
       if (length >= MASKED_CHARACTERS_MIN) return { length, isCut: false };
     }
-    return NOTHING;
+    return NO_MATCH;
   }
 }
 
-const NOTHING = { length: 0, isCut: false };
+const NO_MATCH = { length: 0, isCut: false };
 
 /** Masks a byte stream incrementally, buffering only bytes that could be the start of a secret. */
 export class MaskStream {
   readonly #mask: Mask;
-  #held: Buffer = Buffer.alloc(0);
+  #buffered: Buffer = Buffer.alloc(0);
   /** Offset in the next input up to which bytes belong to a secret that is already masked. */
-  #hiddenTo = SHOWN;
+  #hiddenTo = NOT_MASKED;
 
   constructor(mask: Mask) {
     this.#mask = mask;
   }
 
   write(bytes: Uint8Array): Uint8Array {
-    return this.#pass(Buffer.concat([this.#held, bytes]), false);
+    return this.#pass(Buffer.concat([this.#buffered, bytes]), false);
   }
 
   /** Flushes the buffered bytes. */
   end(): Uint8Array {
-    return this.#pass(this.#held, true);
+    return this.#pass(this.#buffered, true);
   }
 
   #pass(bytes: Buffer, isEnd: boolean): Uint8Array {
@@ -107,14 +107,14 @@ export class MaskStream {
     }
     parts.push(bytes.subarray(Math.min(at, Math.max(0, hiddenTo)), at));
     // Copy, so that the large buffer can be garbage-collected.
-    this.#held = Buffer.from(bytes.subarray(at));
-    this.#hiddenTo = Math.max(SHOWN, hiddenTo - at);
+    this.#buffered = Buffer.from(bytes.subarray(at));
+    this.#hiddenTo = Math.max(NOT_MASKED, hiddenTo - at);
     return Buffer.concat(parts);
   }
 }
 
 /** Sentinel offset: the previous byte was not masked. */
-const SHOWN = -1;
+const NOT_MASKED = -1;
 
 function startAt(bytes: Uint8Array, at: number): number {
   return ((bytes[at] as number) << 8) | (bytes[at + 1] as number);
@@ -132,7 +132,7 @@ function formsOf(secret: string): readonly string[] {
   const encoded = encodeURIComponent(secret);
   // Encoders differ in which characters they escape, and in the case of hex digits.
   const strict = encoded.replace(/[!'()*]/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`);
-  const inAddresses = [
+  const urlEncoded = [
     encoded,
     strict,
     encoded.replaceAll('%2F', '/'),
@@ -140,7 +140,7 @@ function formsOf(secret: string): readonly string[] {
   ];
   return [
     ...[secret, JSON.stringify(secret).slice(1, -1)],
-    ...inAddresses.flatMap((form) => [form, form.replace(/%../g, (code) => code.toLowerCase())]),
+    ...urlEncoded.flatMap((form) => [form, form.replace(/%../g, (code) => code.toLowerCase())]),
     ...[base64, bytes.toString('base64url')],
     // Line-wrapped as by `base64` and `openssl`.
     ...[76, 64].flatMap((width) =>

@@ -1,6 +1,6 @@
 /** The table of all metrics. Names, labels and label values are a public contract, because alerts depend on them. */
 
-export interface MetricRow {
+export interface MetricDefinition {
   readonly kind: 'counter' | 'gauge' | 'histogram';
   readonly help: string;
   /** How to interpret the metric. Shown in the reference. */
@@ -15,7 +15,7 @@ export interface MetricRow {
 }
 
 /** Any thread may report these, so they always have a `thread` label, however many threads responded. */
-export const OF_EACH_THREAD: ReadonlySet<string> = new Set([
+export const PER_THREAD_METRICS: ReadonlySet<string> = new Set([
   'carillon_invalid_frames_total',
   'carillon_unsent_frames_total',
   'carillon_oversized_frames_total',
@@ -27,19 +27,19 @@ export const OF_EACH_THREAD: ReadonlySet<string> = new Set([
 const FAST = [0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10];
 const SLOW = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 30, 60, 300, 1_800, 3_600];
 
-function counter(help: string, advice: string, ...labels: string[]): MetricRow {
+function counter(help: string, advice: string, ...labels: string[]): MetricDefinition {
   return { kind: 'counter', help, advice, labels };
 }
 
-function gauge(help: string, advice: string, ...labels: string[]): MetricRow {
+function gauge(help: string, advice: string, ...labels: string[]): MetricDefinition {
   return { kind: 'gauge', help, advice, labels };
 }
 
-function histogram(buckets: readonly number[], help: string, advice: string, ...labels: string[]): MetricRow {
+function histogram(buckets: readonly number[], help: string, advice: string, ...labels: string[]): MetricDefinition {
   return { kind: 'histogram', help, advice, labels, buckets };
 }
 
-export const METRICS: Readonly<Record<string, MetricRow>> = {
+export const METRICS: Readonly<Record<string, MetricDefinition>> = {
   carillon_lateness_seconds: histogram(
     SLOW,
     "Delay from a run's scheduled time to the start of an attempt.",

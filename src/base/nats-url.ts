@@ -31,7 +31,7 @@ export function parseNatsUrl(text: string): NatsUrl | undefined {
     }
     servers.push(`${url.hostname}:${url.port === '' ? '4222' : url.port}`);
   }
-  const door = { servers, ...(isTls ? { tls: {} } : {}) };
-  if (user === '') return door;
-  return pass === '' ? { ...door, token: user } : { ...door, user, password: pass };
+  const endpoint = { servers, ...(isTls ? { tls: {} } : {}) };
+  if (user === '') return endpoint;
+  return pass === '' ? { ...endpoint, token: user } : { ...endpoint, user, password: pass };
 }

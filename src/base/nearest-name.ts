@@ -4,12 +4,12 @@
  */
 export function nearestName(name: string, known: readonly string[]): string | undefined {
   if (name.length > LENGTH_MAX) return undefined;
-  const plain = plainOf(name);
+  const plain = normalizeName(name);
   let fewest = editsMax(plain.length) + 1;
   let nearest: string | undefined;
   for (const candidate of known) {
-    const whole = plainOf(candidate);
-    const edits = isShortFor(plain, whole) ? 1 : editsBetween(plain, whole);
+    const whole = normalizeName(candidate);
+    const edits = isAbbreviationOf(plain, whole) ? 1 : editDistance(plain, whole);
     if (edits >= fewest) continue;
     fewest = edits;
     nearest = candidate;
@@ -33,12 +33,12 @@ function editsMax(length: number): number {
 }
 
 /** Ignores case and separators. */
-export function plainOf(name: string): string {
+export function normalizeName(name: string): string {
   return name.toLowerCase().replace(/[-_ ]/g, '');
 }
 
 /** Recognises abbreviations such as `cmd` for `command`: no vowels, and the same first and last letter. */
-function isShortFor(short: string, whole: string): boolean {
+function isAbbreviationOf(short: string, whole: string): boolean {
   if (!/^[^aeiou]{3,}$/.test(short) || short[0] !== whole[0] || short.at(-1) !== whole.at(-1)) return false;
   let at = 0;
   for (const letter of whole) if (letter === short[at]) at += 1;
@@ -46,7 +46,7 @@ function isShortFor(short: string, whole: string): boolean {
 }
 
 /** The edit distance, counting insertions, deletions, substitutions and adjacent transpositions. */
-function editsBetween(left: string, right: string): number {
+function editDistance(left: string, right: string): number {
   let beforeLast: readonly number[] = [];
   let last: readonly number[] = Array.from({ length: right.length + 1 }, (_unused, column) => column);
   for (let row = 1; row <= left.length; row += 1) {

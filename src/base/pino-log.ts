@@ -16,10 +16,10 @@ export interface PinoLogOptions {
 
 /** Overrides the level of every log on this thread. */
 export function setLogLevel(level: LogLevel): void {
-  levelNow = level;
+  levelOverride = level;
 }
 
-let levelNow: LogLevel | null = null;
+let levelOverride: LogLevel | null = null;
 
 export function createPinoLog(options: PinoLogOptions): Log {
   const { write } = options;
@@ -33,8 +33,9 @@ export function createPinoLog(options: PinoLogOptions): Log {
     timestamp: () => `,"time":"${new Date().toISOString()}"`,
     formatters: { level: (label: string) => ({ level: label }) },
   };
-  const isShown = (level: LogLevel) => LOG_LEVELS.indexOf(level) >= LOG_LEVELS.indexOf(levelNow ?? options.level);
-  return wrap(pino(settings, stream), isShown);
+  const isEnabled = (level: LogLevel) =>
+    LOG_LEVELS.indexOf(level) >= LOG_LEVELS.indexOf(levelOverride ?? options.level);
+  return wrap(pino(settings, stream), isEnabled);
 }
 
 /**
@@ -53,18 +54,18 @@ function openStderr(): DestinationStream {
   return { write: (line) => void current.write(line) };
 }
 
-function wrap(logger: Logger, isShown: (level: LogLevel) => boolean): Log {
+function wrap(logger: Logger, isEnabled: (level: LogLevel) => boolean): Log {
   const at =
     (level: LogLevel) =>
     (message: string, fields: LogFields = NO_FIELDS): void => {
-      if (isShown(level)) logger[level](fields, message);
+      if (isEnabled(level)) logger[level](fields, message);
     };
   return {
     debug: at('debug'),
     info: at('info'),
     warn: at('warn'),
     error: at('error'),
-    with: (fields) => wrap(logger.child(fields), isShown),
+    with: (fields) => wrap(logger.child(fields), isEnabled),
   };
 }
 

@@ -1,7 +1,7 @@
 /** Implements `Metrics` with prom-client: one registry per thread, merged for each scrape. */
 import assert from 'node:assert/strict';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
-import { METRICS, OF_EACH_THREAD } from './metrics.ts';
+import { METRICS, PER_THREAD_METRICS } from './metrics.ts';
 import { readFamilies } from './prom-text.ts';
 import type { Labels, Metrics, SeriesSets } from './telemetry.ts';
 
@@ -14,9 +14,9 @@ export interface PromMetrics extends Metrics, SeriesSets {
 export function createPromMetrics(options: { readonly process?: boolean } = {}): PromMetrics {
   const registry = new Registry();
   if (options.process === true) addProcess(registry);
-  const counter = madeOnce((name) => new Counter(configOf(registry, name, 'counter')));
-  const gauge = madeOnce((name) => new Gauge(configOf(registry, name, 'gauge')));
-  const histogram = madeOnce((name) => {
+  const counter = memoize((name) => new Counter(configOf(registry, name, 'counter')));
+  const gauge = memoize((name) => new Gauge(configOf(registry, name, 'gauge')));
+  const histogram = memoize((name) => {
     const buckets = [...(METRICS[name]?.buckets ?? [])];
     return new Histogram({ ...configOf(registry, name, 'histogram'), buckets });
   });
@@ -53,7 +53,7 @@ export function mergePromTexts(texts: ReadonlyMap<string, string>): string {
   }
   let merged = '';
   for (const [name, { head, parts }] of families) {
-    const isShared = parts.length > 1 || OF_EACH_THREAD.has(name);
+    const isShared = parts.length > 1 || PER_THREAD_METRICS.has(name);
     merged += head;
     for (const { thread, lines } of parts) {
       for (const line of lines) merged += `${isShared ? withThread(line, thread) : line}\n`;
@@ -65,7 +65,7 @@ export function mergePromTexts(texts: ReadonlyMap<string, string>): string {
 const NO_LABELS: Labels = {};
 
 /** Creates each metric on first use. */
-function madeOnce<Metric>(make: (name: string) => Metric): (name: string) => Metric {
+function memoize<Metric>(make: (name: string) => Metric): (name: string) => Metric {
   const known = new Map<string, Metric>();
   return (name) => {
     const found = known.get(name);
@@ -108,6 +108,6 @@ function withThread(line: string, thread: string): string {
   const label = `thread="${thread.replace(/[\\"\n]/g, '_')}"`;
   const brace = line.indexOf('{');
   if (brace >= 0) return `${line.slice(0, brace + 1)}${label},${line.slice(brace + 1)}`;
-  const blank = line.indexOf(' ');
-  return `${line.slice(0, blank)}{${label}}${line.slice(blank)}`;
+  const space = line.indexOf(' ');
+  return `${line.slice(0, space)}{${label}}${line.slice(space)}`;
 }

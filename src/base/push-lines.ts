@@ -31,9 +31,9 @@ const DKRON_NAMES: readonly { readonly metric: string; readonly labels: Labels; 
 export class PushLines {
   readonly #format: LineFormat;
   /** Previous values. Missing series are kept, since a thread that was too busy to answer keeps counting. */
-  readonly #before = new Map<string, number>();
+  readonly #previous = new Map<string, number>();
   /** Lines that reset gauges of the previous reading to 0, sent if those gauges disappear. */
-  #ends: ReadonlySet<string> = new Set();
+  #resets: ReadonlySet<string> = new Set();
 
   constructor(format: LineFormat) {
     this.#format = format;
@@ -42,33 +42,33 @@ export class PushLines {
   /** Returns lines for all gauges, and for the counters and histograms that changed since the previous reading. */
   next(text: string): string[] {
     const lines: string[] = [];
-    const ends = new Set<string>();
+    const resets = new Set<string>();
     for (const family of readFamilies(text)) {
       // Dkron exposes these only to Prometheus.
       if (family.name.startsWith('dkron_')) continue;
       if (family.kind === 'histogram') this.#readHistogram(family.name, family.lines, lines);
-      else if (family.kind === 'gauge') for (const line of family.lines) this.#readGauge(line, lines, ends);
+      else if (family.kind === 'gauge') for (const line of family.lines) this.#readGauge(line, lines, resets);
       else for (const line of family.lines) this.#readCounter(line, lines);
     }
-    for (const end of this.#ends) if (!ends.has(end)) lines.push(end);
-    this.#ends = ends;
+    for (const end of this.#resets) if (!resets.has(end)) lines.push(end);
+    this.#resets = resets;
     return lines;
   }
 
-  #readGauge(line: string, lines: string[], ends: Set<string>): void {
+  #readGauge(line: string, lines: string[], resets: Set<string>): void {
     const { name, labels, value } = readSample(line);
     if (!Number.isFinite(value)) return;
     lines.push(this.#write(name, labels, value, 'g'));
-    if (METRICS[name]?.endsAtZero === true) ends.add(this.#write(name, labels, 0, 'g'));
+    if (METRICS[name]?.endsAtZero === true) resets.add(this.#write(name, labels, 0, 'g'));
   }
 
   #readCounter(line: string, lines: string[]): void {
     const { name, labels, value } = readSample(line);
     if (!Number.isFinite(value)) return;
     const series = line.slice(0, line.lastIndexOf(' '));
-    const isComparable = METRICS[name]?.isStored !== true || this.#before.has(series);
-    const rise = this.#riseOf(series, value);
-    if (rise > 0 && isComparable) this.#add(lines, name, labels, rise, 'c');
+    const isComparable = METRICS[name]?.isStored !== true || this.#previous.has(series);
+    const delta = this.#deltaOf(series, value);
+    if (delta > 0 && isComparable) this.#add(lines, name, labels, delta, 'c');
   }
 
   #readHistogram(family: string, samples: readonly string[], lines: string[]): void {
@@ -78,16 +78,16 @@ export class PushLines {
       if (name !== `${family}_bucket`) continue;
       const { le = '', ...own } = labels;
       // Buckets are cumulative.
-      const rise = this.#riseOf(line.slice(0, line.lastIndexOf(' ')), value);
-      const [count, upper] = [rise - below, le === '+Inf' ? lower : Number(le)];
+      const delta = this.#deltaOf(line.slice(0, line.lastIndexOf(' ')), value);
+      const [count, upper] = [delta - below, le === '+Inf' ? lower : Number(le)];
       if (count > 0) this.#add(lines, family, own, 500 * (lower + upper), 'ms', count);
-      [lower, below] = le === '+Inf' ? [0, 0] : [upper, rise];
+      [lower, below] = le === '+Inf' ? [0, 0] : [upper, delta];
     }
   }
 
-  #riseOf(series: string, value: number): number {
-    const before = this.#before.get(series) ?? 0;
-    this.#before.set(series, value);
+  #deltaOf(series: string, value: number): number {
+    const before = this.#previous.get(series) ?? 0;
+    this.#previous.set(series, value);
     return value < before ? value : value - before;
   }
 
@@ -106,10 +106,10 @@ export class PushLines {
       .replace(/^carillon_/, '')
       .replace(METRICS[name]?.kind === 'histogram' ? /_seconds$/ : /_total$/, '');
     const path = [...(tags === null ? [node] : []), short, ...(tags === null ? Object.values(labels) : [])];
-    const place = ['carillon', ...path.filter((part) => part !== '').map(withoutMarks)].join('.');
-    const line = `${place}:${decimal(value)}|${kind}${rateOf(count)}${this.#tagText({ node, ...labels })}`;
+    const fullName = ['carillon', ...path.filter((part) => part !== '').map(sanitizeSegment)].join('.');
+    const line = `${fullName}:${decimal(value)}|${kind}${rateOf(count)}${this.#tagText({ node, ...labels })}`;
     // StatsD reads a signed value as a delta, so reset the gauge first.
-    return kind === 'g' && value < 0 && tags === null ? `${place}:0|g\n${line}` : line;
+    return kind === 'g' && value < 0 && tags === null ? `${fullName}:0|g\n${line}` : line;
   }
 
   #tagText(labels: Labels): string {
@@ -130,6 +130,6 @@ function decimal(value: number): string {
 }
 
 /** Sanitises one segment of a name. A dot would start a new segment. */
-function withoutMarks(text: string): string {
+function sanitizeSegment(text: string): string {
   return text.replace(/[^\p{L}\p{N}_-]/gu, '_');
 }

@@ -1,12 +1,12 @@
 /** Larger than any routine clock correction. */
-const SLEPT_MS = 1_000;
+const SUSPEND_MS_MIN = 1_000;
 
 /**
  * Detects that the machine was suspended. Its monotonic clock stops meanwhile, so durations measured across a suspend
  * are too short. The sign is a wall clock that jumps ahead of the monotonic one. Setting the clock looks the same, so
  * callers must tolerate false positives.
  */
-export class SleepWatch {
+export class SuspendDetector {
   /** Wall clock minus monotonic clock at the last check. */
   #offsetMs = Number.POSITIVE_INFINITY;
   #awakeSinceMs = Number.NEGATIVE_INFINITY;
@@ -15,7 +15,7 @@ export class SleepWatch {
   awakeSinceMs(clock: { readonly now: () => number; readonly monotonic: () => number }): number {
     const nowMs = clock.monotonic();
     const offsetMs = clock.now() - nowMs;
-    if (offsetMs - this.#offsetMs > SLEPT_MS) this.#awakeSinceMs = nowMs;
+    if (offsetMs - this.#offsetMs > SUSPEND_MS_MIN) this.#awakeSinceMs = nowMs;
     this.#offsetMs = offsetMs;
     return this.#awakeSinceMs;
   }

@@ -95,8 +95,8 @@ class Server {
   #socket: Socket | undefined;
   #family = 0;
   #address = '';
-  #askedMs = Number.NEGATIVE_INFINITY;
-  #isAsking = false;
+  #resolvedMs = Number.NEGATIVE_INFINITY;
+  #isResolving = false;
   #hasWarned = false;
   #isClosed = false;
 
@@ -135,15 +135,15 @@ class Server {
 
   /** One lookup at a time, since each occupies a thread that file I/O needs too. */
   #resolve(): void {
-    if (this.#isAsking || performance.now() - this.#askedMs < RESOLVED_MS) return;
-    this.#isAsking = true;
+    if (this.#isResolving || performance.now() - this.#resolvedMs < RESOLVED_MS) return;
+    this.#isResolving = true;
     const { resolve = lookup, log } = this.#options;
     const { host } = this.#target;
     resolve(host, (error, address, family) => {
-      this.#isAsking = false;
+      this.#isResolving = false;
       if (this.#isClosed) return;
       if (error === null) {
-        this.#askedMs = performance.now();
+        this.#resolvedMs = performance.now();
         this.#hasWarned = false;
         return this.#use(address, family);
       }

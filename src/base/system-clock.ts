@@ -94,7 +94,7 @@ class SystemTimer implements Timer {
       this.#timeout = this.#arm(leftMs);
       return;
     }
-    noteLoopDelay(-leftMs);
+    recordLoopDelay(-leftMs);
     this.run();
     runLooseTimers();
   }
@@ -112,7 +112,7 @@ export function pauseFor(milliseconds: number): Promise<void> {
 }
 
 /** How long a delay stays visible, so that several readers (Prometheus and StatsD) all see it. */
-const SHOWN_MS = 30_000;
+const DELAY_WINDOW_MS = 30_000;
 let longestMs = 0;
 /** The longest delay in the previous window. */
 let earlierMs = 0;
@@ -122,14 +122,14 @@ let sinceMs = 0;
  * Measures event loop delay from the lateness of existing timers. Node's own histogram needs a timer every few
  * milliseconds, which would cost an idle node more than all its other work.
  */
-function noteLoopDelay(lateMs: number): void {
+function recordLoopDelay(lateMs: number): void {
   longestMs = Math.max(longestMs, lateMs);
 }
 
 /** Reports this thread's longest delay over at least the last 30 s, or since the last report if that is longer ago. */
 export function reportLoopDelay(metrics: Metrics, thread: string): void {
   const nowMs = performance.now();
-  if (nowMs - sinceMs >= SHOWN_MS) {
+  if (nowMs - sinceMs >= DELAY_WINDOW_MS) {
     earlierMs = longestMs;
     longestMs = 0;
     sinceMs = nowMs;

@@ -5,18 +5,18 @@
  * disk may hang.
  */
 
-const underWay = new Set<Promise<unknown>>();
-let isEnding = false;
+const inFlight = new Set<Promise<unknown>>();
+let isExiting = false;
 
 /** Returns false once the process is about to exit. */
-export function mayBeginNativeWork(): boolean {
-  return !isEnding;
+export function mayStartNativeWork(): boolean {
+  return !isExiting;
 }
 
 export function trackNativeWork<Result>(work: Promise<Result>): Promise<Result> {
-  underWay.add(work);
+  inFlight.add(work);
   const forget = (): void => {
-    underWay.delete(work);
+    inFlight.delete(work);
   };
   work.then(forget, forget);
   return work;
@@ -25,19 +25,19 @@ export function trackNativeWork<Result>(work: Promise<Result>): Promise<Result> 
 /** Resolves when this thread has no pending native calls, or after one second. */
 export async function untilNoNativeWork(): Promise<void> {
   const endMs = performance.now() + NATIVE_WORK_MS;
-  while (underWay.size > 0 && performance.now() < endMs) {
+  while (inFlight.size > 0 && performance.now() < endMs) {
     let timer: NodeJS.Timeout | undefined;
     const rest = new Promise((resolve) => {
       timer = setTimeout(resolve, endMs - performance.now());
     });
-    await Promise.race([Promise.allSettled(underWay), rest]);
+    await Promise.race([Promise.allSettled(inFlight), rest]);
     clearTimeout(timer);
   }
 }
 
 /** Exits the process once pending native calls have finished. */
-export function endWithCode(code: number): void {
-  isEnding = true;
+export function exitWithCode(code: number): void {
+  isExiting = true;
   void untilNoNativeWork().then(() => process.exit(code));
 }
 

@@ -7,31 +7,31 @@ import { messageOf } from './errors.ts';
  * How long to try one address of a host before the next. Node's default of 250 ms is too short for another continent,
  * and a lost SYN is retransmitted after 1 s and 3 s.
  */
-export const ADDRESS_MS = 4_000;
+export const CONNECT_ATTEMPT_MS = 4_000;
 
 /**
  * Idle time before a TCP keep-alive probe, as in Go. Gateways drop connections that are idle for minutes, even if the
  * server is still working on the response.
  */
-export const PROBE_MS = 15_000;
+export const KEEP_ALIVE_PROBE_MS = 15_000;
 
-export interface Authorities {
+export interface TrustedCas {
   /** Changes whenever the files change. */
   readonly stamp: string;
   /** PEM certificates, without duplicates. */
   readonly certificates: string[];
 }
 
-let newest: Authorities = { stamp: '', certificates: [] };
+let cached: TrustedCas = { stamp: '', certificates: [] };
 
 /**
  * Returns the CAs that TLS clients trust: Node's bundled ones and the system's, which may include a company's own.
  * `SSL_CERT_FILE` and `SSL_CERT_DIR` set the system locations, as for curl and Go. Changed files are reread.
  */
-export function trustedAuthorities(): Authorities {
+export function trustedCas(): TrustedCas {
   const paths = trustedPaths();
   const stamp = paths.map((path) => `${path} ${fileStamp(path)}`).join('\n');
-  if (newest.certificates.length > 0 && newest.stamp === stamp) return newest;
+  if (cached.certificates.length > 0 && cached.stamp === stamp) return cached;
   // Load TLS lazily, since most commands do not need it.
   const { rootCertificates } = process.getBuiltinModule('node:tls');
   const texts = [...rootCertificates, ...paths.flatMap(textsIn)];
@@ -42,8 +42,8 @@ export function trustedAuthorities(): Authorities {
   const certificates = [...new Set(bodies)].map((body) =>
     ['-----BEGIN CERTIFICATE-----', ...(body.match(/.{1,64}/g) ?? []), '-----END CERTIFICATE-----'].join('\n'),
   );
-  newest = { stamp, certificates };
-  return newest;
+  cached = { stamp, certificates };
+  return cached;
 }
 
 /** Returns a string that changes with the file or a directory's listing; '' if the path does not exist. */

@@ -29,7 +29,7 @@ const DEPTH_MAX = 20;
 
 /** `names` lists the available variables. Throws `invalid`. */
 export function parseTemplate(text: string, names: readonly string[]): Template {
-  if (text.length > CHARACTERS_MAX) throw wrong(`more than ${CHARACTERS_MAX} characters`);
+  if (text.length > CHARACTERS_MAX) throw templateError(`more than ${CHARACTERS_MAX} characters`);
   const parts = new Parser(tokensOf(text), names).parts(0);
   return { render: (values, encode = (value) => value) => render(parts, values, encode) };
 }
@@ -42,15 +42,15 @@ function tokensOf(text: string): readonly Token[] {
   const tokens: Token[] = [before];
   for (const other of others) {
     const end = other.indexOf('}}');
-    if (end < 0) throw wrong('{{ without }}');
+    if (end < 0) throw templateError('{{ without }}');
     let action = other.slice(0, end);
-    let behind = other.slice(end + 2);
+    let after = other.slice(end + 2);
     // A hyphen trims the whitespace on its side.
     if (/^-\s/.test(action)) tokens.push(String(tokens.pop()).trimEnd());
-    if (/\s-$/.test(action)) behind = behind.trimStart();
+    if (/\s-$/.test(action)) after = after.trimStart();
     action = action.replace(/^-(?=\s)/, '').replace(/(?<=\s)-$/, '');
     if (!/^\s*\/\*/.test(action)) tokens.push(action.match(/"(?:[^"\\]|\\.)*"|`[^`]*`|\||[^\s|"`]+/g) ?? []);
-    tokens.push(behind);
+    tokens.push(after);
   }
   return tokens;
 }
@@ -58,7 +58,7 @@ function tokensOf(text: string): readonly Token[] {
 class Parser {
   readonly #tokens: readonly Token[];
   readonly #names: readonly string[];
-  #place = 0;
+  #position = 0;
 
   constructor(tokens: readonly Token[], names: readonly string[]) {
     this.#tokens = tokens;
@@ -67,48 +67,48 @@ class Parser {
 
   /** Parses up to the `else` or `end` of the enclosing branch. */
   parts(depth: number): readonly Part[] {
-    if (depth > DEPTH_MAX) throw wrong(`more than ${DEPTH_MAX} levels of if`);
+    if (depth > DEPTH_MAX) throw templateError(`more than ${DEPTH_MAX} levels of if`);
     const parts: Part[] = [];
-    for (; this.#place < this.#tokens.length; this.#place += 1) {
-      const token = this.#tokens[this.#place] ?? '';
+    for (; this.#position < this.#tokens.length; this.#position += 1) {
+      const token = this.#tokens[this.#position] ?? '';
       if (typeof token === 'string') {
         parts.push({ type: 'text', text: token });
         continue;
       }
       const [first, ...rest] = token;
       if (first === 'end' || first === 'else') {
-        if (depth === 0) throw wrong(`an ${first} without its if`);
+        if (depth === 0) throw templateError(`an ${first} without its if`);
         return parts;
       }
       if (first === 'if') parts.push(this.#branch(rest, depth));
       else parts.push({ type: 'value', words: this.#checked(token) });
     }
-    if (depth > 0) throw wrong('an if without its end');
+    if (depth > 0) throw templateError('an if without its end');
     return parts;
   }
 
   /** Leaves the position at the branch's `end`. */
   #branch(words: readonly string[], depth: number): Part {
     this.#checked(words);
-    this.#place += 1;
+    this.#position += 1;
     const then = this.parts(depth + 1);
-    const [closing, second, ...rest] = this.#tokens[this.#place] ?? [];
+    const [closing, second, ...rest] = this.#tokens[this.#position] ?? [];
     if (closing === 'end') return { type: 'if', words, then, otherwise: [] };
     if (second === 'if') return { type: 'if', words, then, otherwise: [this.#branch(rest, depth + 1)] };
-    this.#place += 1;
+    this.#position += 1;
     const otherwise = this.parts(depth + 1);
-    if (this.#tokens[this.#place]?.[0] === 'else') throw wrong('two else of one if');
+    if (this.#tokens[this.#position]?.[0] === 'else') throw templateError('two else of one if');
     return { type: 'if', words, then, otherwise };
   }
 
   #checked(words: readonly string[]): readonly string[] {
-    if (words.length === 0) throw wrong('an action without a variable');
-    for (const [place, word] of words.entries()) {
-      const isFirst = place === 0 || words[place - 1] === '|';
-      if (word === '|' ? !isFirst && place < words.length - 1 : isLiteral(word)) continue;
+    if (words.length === 0) throw templateError('an action without a variable');
+    for (const [index, word] of words.entries()) {
+      const isFirst = index === 0 || words[index - 1] === '|';
+      if (word === '|' ? !isFirst && index < words.length - 1 : isLiteral(word)) continue;
       const [known, named] = word.startsWith('.') ? [this.#names, word.slice(1)] : [Object.keys(FUNCTIONS), word];
       if (known.includes(named) && (isFirst || known === this.#names)) continue;
-      throw wrong(`${withNearestName(word, known)}; there are ${known.join(', ')}`);
+      throw templateError(`${withNearestName(word, known)}; there are ${known.join(', ')}`);
     }
     return words;
   }
@@ -123,7 +123,7 @@ function isLiteral(word: string): boolean {
   }
 }
 
-function wrong(what: string): CodedError {
+function templateError(what: string): CodedError {
   return new CodedError('invalid', `the template has ${what}`);
 }
 

@@ -1,20 +1,22 @@
 /** Decodes text and JSON from users, with helpful errors. Shared by the CLI, settings, secrets and request bodies. */
 import { CodedError, messageOf } from './errors.ts';
-import { describeForeign, describePacked } from './foreign-text.ts';
+import { describeCompression, describeFormat } from './foreign-text.ts';
 
 /**
  * Decodes UTF-8 or UTF-16, with or without a byte-order mark. Other encodings throw `invalid` with the line and column,
  * because a wrong guess would store garbled text. `what` is the subject of the error message, such as `the body`.
  */
 export function decodeText(bytes: Uint8Array, what: string): string {
-  const packed = describePacked(bytes);
+  const packed = describeCompression(bytes);
   if (packed !== undefined) throw new CodedError('invalid', `${what} ${packed}`);
   const encoding = encodingOf(bytes);
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch (cause) {
-    const fault = encoding === 'utf-8' ? wrongByte(bytes) : 'half of a character is missing';
-    throw new CodedError('invalid', `${what} is not ${encoding.toUpperCase()}: ${fault}; save it as UTF-8`, { cause });
+    const problem = encoding === 'utf-8' ? describeInvalidByte(bytes) : 'half of a character is missing';
+    throw new CodedError('invalid', `${what} is not ${encoding.toUpperCase()}: ${problem}; save it as UTF-8`, {
+      cause,
+    });
   }
 }
 
@@ -24,18 +26,20 @@ export function parseJsonText(text: string, what: string, before = ''): unknown 
   try {
     return JSON.parse(text);
   } catch (cause) {
-    const foreign = before === '' ? describeForeign(text) : undefined;
+    const foreign = before === '' ? describeFormat(text) : undefined;
     if (foreign !== undefined)
       throw new CodedError('invalid', `${what} is not JSON: it looks like ${foreign}`, { cause });
-    const { reason, position } = faultOf(messageOf(cause), text);
+    const { reason, position } = parseSyntaxError(messageOf(cause), text);
     if (position === undefined) throw new CodedError('invalid', `${what} is not JSON: ${reason}`, { cause });
-    const place = placeBehind(before + text.slice(0, position));
-    throw new CodedError('invalid', `${what} is not JSON: ${place}: ${reason}${slipAt(text, position)}`, { cause });
+    const place = lineAndColumn(before + text.slice(0, position));
+    throw new CodedError('invalid', `${what} is not JSON: ${place}: ${reason}${syntaxHintAt(text, position)}`, {
+      cause,
+    });
   }
 }
 
 /** Returns a hint for JavaScript syntax that JSON does not allow. */
-function slipAt(text: string, position: number): string {
+function syntaxHintAt(text: string, position: number): string {
   const next = text[position] ?? '';
   if (/[}\]]/.test(next) && text.slice(0, position).trimEnd().endsWith(',')) return '; remove the comma before it';
   if (next === "'") return '; JSON requires double quotes';
@@ -75,16 +79,16 @@ function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16
   return 'utf-8';
 }
 
-function wrongByte(bytes: Uint8Array): string {
+function describeInvalidByte(bytes: Uint8Array): string {
   // Invalid bytes do not survive a round trip.
   const again = Buffer.from(new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes));
   const index = bytes.findIndex((byte, place) => byte !== again[place]);
-  const place = placeBehind(new TextDecoder().decode(bytes.subarray(0, index)));
+  const place = lineAndColumn(new TextDecoder().decode(bytes.subarray(0, index)));
   return `${place} has the byte ${bytes[index]?.toString(16)}, as in Windows-1252`;
 }
 
 /** Returns the 1-based line and column that follow `text`. */
-function placeBehind(text: string): string {
+function lineAndColumn(text: string): string {
   const lines = text.split('\n');
   return `line ${lines.length}, column ${(lines.at(-1) ?? '').length + 1}`;
 }
@@ -105,7 +109,7 @@ export function endsOfValues(text: string): readonly number[] {
 }
 
 /** Parses V8's error message, which has either a position or ten characters of context on each side. */
-function faultOf(message: string, text: string): { readonly reason: string; readonly position?: number } {
+function parseSyntaxError(message: string, text: string): { readonly reason: string; readonly position?: number } {
   const placed = /^(.*?) (in|after) JSON at position ([0-9]+)/s.exec(message);
   if (placed !== null) {
     const [, reason = '', relation] = placed;

@@ -10,7 +10,7 @@ export interface TimerOwner {
 }
 
 /** Deterministic virtual time that advances only on request. Timers run by due time, then by creation order. */
-export class TimeLine {
+export class VirtualTime {
   nowMs = 0;
   pending = 0;
   #heap = new Heap<VirtualTimer>(isEarlier);
@@ -55,10 +55,10 @@ export class TimeLine {
   cancelled(): void {
     this.pending--;
     const cancelledCount = this.#heap.size - this.pending;
-    if (cancelledCount > CANCELLED_MAX && cancelledCount > this.pending) this.#clearAway();
+    if (cancelledCount > CANCELLED_MAX && cancelledCount > this.pending) this.#compact();
   }
 
-  #clearAway(): void {
+  #compact(): void {
     const kept = new Heap<VirtualTimer>(isEarlier);
     for (let timer = this.#heap.pop(); timer !== undefined; timer = this.#heap.pop()) {
       if (timer.run === undefined) continue;
@@ -74,10 +74,10 @@ class VirtualTimer implements Timer {
   readonly sequence: number;
   readonly owner: TimerOwner | undefined;
   run: (() => void) | undefined;
-  readonly #line: TimeLine;
+  readonly #time: VirtualTime;
 
-  constructor(line: TimeLine, dueMs: number, sequence: number, run: () => void, owner: TimerOwner | undefined) {
-    this.#line = line;
+  constructor(time: VirtualTime, dueMs: number, sequence: number, run: () => void, owner: TimerOwner | undefined) {
+    this.#time = time;
     this.dueMs = dueMs;
     this.sequence = sequence;
     this.run = run;
@@ -87,7 +87,7 @@ class VirtualTimer implements Timer {
   cancel(): void {
     if (this.run === undefined) return;
     this.run = undefined;
-    this.#line.cancelled();
+    this.#time.cancelled();
   }
 }
 

@@ -2,7 +2,7 @@
 import { rateLimited } from '../base/rate-limited.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
 import type { MembershipRequests, MembershipRequestsOptions } from './membership-requests.ts';
-import { chooseGone, SilentServers } from './membership-rules.ts';
+import { chooseDeadServer, UnreachableServers } from './membership-rules.ts';
 
 export interface AutopilotOptions
   extends Pick<MembershipRequestsOptions, 'node' | 'nameOf' | 'clock' | 'askRaft' | 'after'> {
@@ -19,7 +19,7 @@ const LINES_PER_MINUTE = 1;
 export class Autopilot {
   readonly #options: AutopilotOptions;
   readonly #log: Pick<Log, 'warn'>;
-  readonly #silent = new SilentServers();
+  readonly #unreachable = new UnreachableServers();
   #isLeading = false;
   #isSweeping = false;
 
@@ -33,7 +33,7 @@ export class Autopilot {
   /** Called on every change of leader. */
   follow(isLeading: boolean): void {
     this.#isLeading = isLeading;
-    this.#silent.forget();
+    this.#unreachable.forget();
     if (isLeading && !this.#isSweeping) this.#sweepLater();
   }
 
@@ -43,16 +43,16 @@ export class Autopilot {
   }
 
   #sweep(): void {
-    if (this.#isLeading) this.#options.askRaft({ type: 'status' }, (answer) => this.#removeGone(answer));
+    if (this.#isLeading) this.#options.askRaft({ type: 'status' }, (answer) => this.#removeDeadServer(answer));
     this.#sweepLater();
   }
 
-  #removeGone(status: Parameters<Parameters<AutopilotOptions['askRaft']>[1]>[0]): void {
+  #removeDeadServer(status: Parameters<Parameters<AutopilotOptions['askRaft']>[1]>[0]): void {
     if (status?.type !== 'status' || status.role !== 'leader') return;
     const { node, nameOf, clock, log, metrics, membership, removeGoneAfterMs: afterMs } = this.#options;
     const nowMs = clock.monotonic();
-    this.#silent.look(status, nowMs);
-    const gone = chooseGone(status, node, this.#silent, { afterMs, nowMs });
+    this.#unreachable.look(status, nowMs);
+    const gone = chooseDeadServer(status, node, this.#unreachable, { afterMs, nowMs });
     if (gone.type === 'none') return;
     const seconds = Math.round(gone.silentMs / 1_000);
     const server = nameOf(gone.node);

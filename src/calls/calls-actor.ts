@@ -16,12 +16,18 @@ import type { RaftAnswer, RaftRequest } from '../raft/raft-protocol.ts';
 import type { CompleteMessage } from '../scheduler/leader/leader.ts';
 import type { StateEvent } from '../scheduler/state/event.ts';
 import type { CompleteAnswer, FinishedRun, Result, Submission, WriteCall } from '../scheduler/state/intent.ts';
-import { callOf, knownToAll } from '../scheduler/state/requests.ts';
+import { callOf, limitToFeatureLevel } from '../scheduler/state/requests.ts';
 import { refusalFor } from '../scheduler/state/spare-room.ts';
 import type { State } from '../scheduler/state/state.ts';
 import { Autopilot } from './autopilot.ts';
 import type { CallsAnswer, CallsMessage, SubmitAnswer } from './calls-message.ts';
-import { COMPLETE_MS, completionOf, type ForwardedMessage, type ForwardMessage, type Order } from './forwards.ts';
+import {
+  COMPLETE_MS,
+  completionOf,
+  type ForwardedMessage,
+  type ForwardMessage,
+  type LeaderRequest,
+} from './forwards.ts';
 import { type MembershipAnswer, MembershipRequests, NO_LEADER, UNKNOWN } from './membership-requests.ts';
 import { Watchers } from './watchers.ts';
 
@@ -44,7 +50,7 @@ interface Client {
 }
 
 interface Pending {
-  readonly order: Order;
+  readonly order: LeaderRequest;
   readonly clients: Client[];
   readonly sinceMs: number;
   /** When to resend (monotonic). */
@@ -66,9 +72,9 @@ const NO_LEADER_MS = 4_500;
 /** A request that may have been proposed fails with `outcome-unknown` after this long. */
 const UNKNOWN_MS = 10_000;
 const RESEND_MS = 1_000;
-const LATER_MS = 30;
+const RETRY_MS = 30;
 /** Batches deadlines that are close together into one check. */
-const LOOK_MS_MIN = 50;
+const CHECK_MS_MIN = 50;
 const RAFT_MS = 3_000;
 
 export function createCallsActor(
@@ -82,7 +88,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
   readonly #context: ActorContext<CallsMessage, CallsAnswer>;
   readonly #pending = new Map<string | number, Pending>();
   /** Results from the leader at a log index that this server has not applied yet. */
-  readonly #early = new Map<Pending, { readonly result: Result; readonly index: number }>();
+  readonly #awaitingApply = new Map<Pending, { readonly result: Result; readonly index: number }>();
   readonly #watchers: Watchers;
   readonly #membership: MembershipRequests;
   readonly #autopilot: Autopilot;
@@ -92,9 +98,9 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
   #clients = 0;
   /** Whether clients are waiting, as last reported to Raft; null before the first report. */
   #isAttended: boolean | null = null;
-  #look: Timer | null = null;
+  #checkTimer: Timer | null = null;
   /** When that timer fires (monotonic). */
-  #lookAtMs = Number.POSITIVE_INFINITY;
+  #checkAtMs = Number.POSITIVE_INFINITY;
 
   constructor(options: CallsOptions, context: ActorContext<CallsMessage, CallsAnswer>) {
     this.#options = options;
@@ -114,22 +120,22 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     this.#membership = new MembershipRequests({
       ...common,
       askLeader: (leader, answered) => {
-        this.#follow(leader);
+        this.#onLeaderChange(leader);
         const order = { type: 'membership-request', id: this.#nextId++, request: { type: 'status' } } as const;
-        this.#order(order, answered as Reply<CallsAnswer>);
+        this.#enqueue(order, answered as Reply<CallsAnswer>);
       },
     });
     this.#autopilot = new Autopilot({ ...common, metrics, membership: this.#membership });
   }
 
   receive(message: CallsMessage, reply: Reply<CallsAnswer>): void {
-    this.#take(message, reply);
+    this.#handle(message, reply);
     const isAttended = this.#pending.size > 0 || this.#watchers.size > 0;
     if (isAttended !== this.#isAttended) this.#options.raft.send({ type: 'attended', isAttended });
     this.#isAttended = isAttended;
   }
 
-  #take(message: CallsMessage, reply: Reply<CallsAnswer>): void {
+  #handle(message: CallsMessage, reply: Reply<CallsAnswer>): void {
     switch (message.type) {
       case 'submit':
         return this.#submit(message.submission, reply, message.waitMs ?? null);
@@ -138,18 +144,18 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
         if (this.#leader === null && message.request.type === 'status') {
           return this.#membership.execute(message.request, reply);
         }
-        return this.#order({ type: 'membership-request', id: this.#nextId++, request: message.request }, reply);
+        return this.#enqueue({ type: 'membership-request', id: this.#nextId++, request: message.request }, reply);
       case 'await-run':
         return this.#watch(message.run, false, message.waitMs, (finished) =>
           reply({ type: 'over', finished, index: this.#options.state.meta.appliedIndex }),
         );
       case 'events':
-        for (const event of message.events) this.#hear(event);
-        return this.#finishEarly();
+        for (const event of message.events) this.#onEvent(event);
+        return this.#finishApplied();
       case 'progress':
-        this.#finishEarly();
+        this.#finishApplied();
         this.#watchers.follow(message.storageName);
-        return this.#follow(message.leader === this.#options.node && !message.isReady ? null : message.leader);
+        return this.#onLeaderChange(message.leader === this.#options.node && !message.isReady ? null : message.leader);
       case 'forwarded':
         return this.#forwarded(message);
       case 'run':
@@ -162,21 +168,21 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
 
   #submit(submission: Submission, reply: Reply<CallsAnswer>, waitMs: number | null): void {
     const { state } = this.#options;
-    const call = callOf(knownToAll(state, submission), newCallId(this.#context.random), waitMs !== null);
+    const call = callOf(limitToFeatureLevel(state, submission), newCallId(this.#context.random), waitMs !== null);
     const same = this.#pending.get(call.request.scope);
     if (same?.order.type === 'forward') {
       if (same.order.call.request.bodyHash !== call.request.bodyHash)
         return reply({ type: 'done', result: REUSED, index: state.meta.appliedIndex });
-      if (this.#hasRoom(reply)) same.clients.push({ reply, waitMs });
+      if (this.#admitClient(reply)) same.clients.push({ reply, waitMs });
       return;
     }
-    const lackOfRoom = refusalFor(state, call);
-    if (lackOfRoom !== null) return reply({ type: 'failed', code: 'storage-low', message: lackOfRoom });
-    this.#order({ type: 'forward', call }, reply, waitMs);
+    const storageError = refusalFor(state, call);
+    if (storageError !== null) return reply({ type: 'failed', code: 'storage-low', message: storageError });
+    this.#enqueue({ type: 'forward', call }, reply, waitMs);
   }
 
-  #order(order: Order, reply: Reply<CallsAnswer>, waitMs: number | null = null): void {
-    if (!this.#hasRoom(reply)) return;
+  #enqueue(order: LeaderRequest, reply: Reply<CallsAnswer>, waitMs: number | null = null): void {
+    if (!this.#admitClient(reply)) return;
     const nowMs = this.#context.clock.monotonic();
     const pending: Pending = {
       order,
@@ -190,11 +196,11 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     };
     this.#pending.set(keyOf(order), pending);
     this.#send(pending);
-    this.#lookBy(pending.sendAtMs);
+    this.#scheduleCheck(pending.sendAtMs);
   }
 
   /** Reserves capacity for one more client, or replies `overloaded` and returns false. */
-  #hasRoom(reply: Reply<CallsAnswer>): boolean {
+  #admitClient(reply: Reply<CallsAnswer>): boolean {
     if (this.#clients < CLIENTS_MAX) {
       this.#clients += 1;
       return true;
@@ -206,7 +212,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
 
   #forget(pending: Pending): void {
     this.#pending.delete(keyOf(pending.order));
-    this.#early.delete(pending);
+    this.#awaitingApply.delete(pending);
     this.#clients -= pending.clients.length;
   }
 
@@ -241,15 +247,15 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     if (answer.type === 'proposed') {
       pending.wasTaken = true;
     } else if (answer.type === 'result') {
-      this.#early.set(pending, answer);
-      this.#finishEarly();
-      this.#lookBy(this.#nextEarlyMs);
-    } else if (answer.type === 'refused' && answer.code === 'overloaded' && !mayBeDone(pending)) {
+      this.#awaitingApply.set(pending, answer);
+      this.#finishApplied();
+      this.#scheduleCheck(this.#nextApplyCheckMs);
+    } else if (answer.type === 'refused' && answer.code === 'overloaded' && !mayHaveTakenEffect(pending)) {
       const message = 'too many writes are waiting to be committed: try again later';
       this.#finish(pending, { type: 'failed', code: 'overloaded', message });
     } else {
-      pending.sendAtMs = this.#context.clock.monotonic() + LATER_MS;
-      this.#lookBy(pending.sendAtMs);
+      pending.sendAtMs = this.#context.clock.monotonic() + RETRY_MS;
+      this.#scheduleCheck(pending.sendAtMs);
     }
   }
 
@@ -271,7 +277,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     }
   }
 
-  #hear(event: StateEvent): void {
+  #onEvent(event: StateEvent): void {
     if (event.type === 'run-ended') return this.#watchers.ended(event.run, event.finished);
     if (event.type === 'job-deleted') return this.#watchers.onJobDeleted(event.uid);
     if (event.type !== 'answered') return;
@@ -288,9 +294,9 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
   }
 
   /** Holds each result until this server has applied its index, so that clients can read their own writes. */
-  #finishEarly(): void {
+  #finishApplied(): void {
     const { appliedIndex } = this.#options.state.meta;
-    for (const [pending, { result, index }] of this.#early) {
+    for (const [pending, { result, index }] of this.#awaitingApply) {
       if (index <= appliedIndex) this.#finish(pending, { type: 'done', result, index: appliedIndex });
     }
   }
@@ -314,10 +320,10 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
   #watch(run: string, isNew: boolean, waitMs: number, tell: (finished?: FinishedRun | null) => void): void {
     const untilMs = this.#context.clock.monotonic() + waitMs;
     this.#watchers.add(run, isNew, { untilMs, tell });
-    this.#lookBy(untilMs);
+    this.#scheduleCheck(untilMs);
   }
 
-  #follow(leader: string | null): void {
+  #onLeaderChange(leader: string | null): void {
     if (leader === this.#leader) return;
     this.#leader = leader;
     this.#autopilot.follow(leader === this.#options.node);
@@ -325,38 +331,39 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
   }
 
   /** Ensures a deadline check by `atMs`. A single timer avoids polling, so long waits cause no wake-ups. */
-  #lookBy(atMs: number): void {
-    if (atMs >= this.#lookAtMs) return;
+  #scheduleCheck(atMs: number): void {
+    if (atMs >= this.#checkAtMs) return;
     const nowMs = this.#context.clock.monotonic();
-    this.#look?.cancel();
-    this.#lookAtMs = Math.max(atMs, nowMs + LOOK_MS_MIN);
-    this.#look = this.#context.after(this.#lookAtMs - nowMs, { type: 'run', run: () => this.#lookAtAll() });
+    this.#checkTimer?.cancel();
+    this.#checkAtMs = Math.max(atMs, nowMs + CHECK_MS_MIN);
+    this.#checkTimer = this.#context.after(this.#checkAtMs - nowMs, { type: 'run', run: () => this.#checkDeadlines() });
   }
 
-  #lookAtAll(): void {
-    this.#lookAtMs = Number.POSITIVE_INFINITY;
-    this.#finishEarly();
+  #checkDeadlines(): void {
+    this.#checkAtMs = Number.POSITIVE_INFINITY;
+    this.#finishApplied();
     const nowMs = this.#context.clock.monotonic();
-    let nextMs = this.#nextEarlyMs;
+    let nextMs = this.#nextApplyCheckMs;
     for (const pending of this.#pending.values()) {
-      const endMs = pending.sinceMs + (mayBeDone(pending) ? UNKNOWN_MS : NO_LEADER_MS);
+      const endMs = pending.sinceMs + (mayHaveTakenEffect(pending) ? UNKNOWN_MS : NO_LEADER_MS);
       if (nowMs >= endMs) this.#giveUp(pending);
       else if (nowMs >= pending.sendAtMs) this.#send(pending);
       if (nowMs < endMs) nextMs = Math.min(nextMs, pending.sendAtMs, endMs);
     }
-    this.#lookBy(Math.min(nextMs, this.#watchers.dropOverdue(nowMs)));
+    this.#scheduleCheck(Math.min(nextMs, this.#watchers.dropOverdue(nowMs)));
   }
 
   /** Held results need polling, because applying an entry does not always emit an event. */
-  get #nextEarlyMs(): number {
-    return this.#early.size > 0 ? this.#context.clock.monotonic() : Number.POSITIVE_INFINITY;
+  get #nextApplyCheckMs(): number {
+    return this.#awaitingApply.size > 0 ? this.#context.clock.monotonic() : Number.POSITIVE_INFINITY;
   }
 
   #giveUp(pending: Pending): void {
     const { order, clients } = pending;
-    const refusal = pending.isCatchingUp && this.#leader !== null ? CATCHING_UP : NOT_CARRIED_OUT;
-    if (order.type === 'forward') return this.#finish(pending, mayBeDone(pending) ? NOT_ANSWERED : refusal);
-    if (order.request.type !== 'status') return this.#finish(pending, mayBeDone(pending) ? UNKNOWN : NO_LEADER);
+    const refusal = pending.isCatchingUp && this.#leader !== null ? CATCHING_UP : NOT_EXECUTED;
+    if (order.type === 'forward') return this.#finish(pending, mayHaveTakenEffect(pending) ? OUTCOME_UNKNOWN : refusal);
+    if (order.request.type !== 'status')
+      return this.#finish(pending, mayHaveTakenEffect(pending) ? UNKNOWN : NO_LEADER);
     this.#forget(pending);
     for (const { reply } of clients) this.#membership.execute(order.request, reply);
   }
@@ -371,11 +378,11 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
   }
 }
 
-function keyOf(order: Order): string | number {
+function keyOf(order: LeaderRequest): string | number {
   return order.type === 'forward' ? order.call.request.scope : order.id;
 }
 
-function mayBeDone({ wasTaken, questions }: Pending): boolean {
+function mayHaveTakenEffect({ wasTaken, questions }: Pending): boolean {
   return wasTaken || questions > 0;
 }
 
@@ -391,7 +398,7 @@ const REUSED: Result = {
   message: 'this request id is in use with another body: use a new id for a new request',
 };
 
-const NOT_CARRIED_OUT: SubmitAnswer = {
+const NOT_EXECUTED: SubmitAnswer = {
   type: 'failed',
   code: 'no-leader',
   message: 'the cluster has no leader, so the request was not executed: try again in a few seconds',
@@ -403,7 +410,7 @@ const CATCHING_UP: SubmitAnswer = {
   message: 'the job is still catching up on overdue scheduled times, so it was not changed: try again shortly',
 };
 
-const NOT_ANSWERED: SubmitAnswer = {
+const OUTCOME_UNKNOWN: SubmitAnswer = {
   type: 'failed',
   code: 'outcome-unknown',
   message: 'the leader did not respond in time: retry with the same request id to learn the outcome',

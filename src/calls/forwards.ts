@@ -10,12 +10,12 @@ import type { CompleteAnswer, WriteCall } from '../scheduler/state/intent.ts';
 import type { MembershipAnswer, MembershipRequest } from './membership-requests.ts';
 
 /** Sent to the leader. */
-export type Order =
+export type LeaderRequest =
   | { readonly type: 'forward'; readonly call: WriteCall }
   | { readonly type: 'membership-request'; readonly id: number; readonly request: MembershipRequest };
 
 /** Sent back to the server that received the request. */
-export type OrderAnswer =
+export type LeaderResponse =
   | {
       readonly type: 'forward-answer';
       readonly scope: string;
@@ -25,7 +25,7 @@ export type OrderAnswer =
     }
   | { readonly type: 'membership-answer'; readonly id: number; readonly answer: MembershipAnswer };
 
-export type ForwardMessage = Order | OrderAnswer;
+export type ForwardMessage = LeaderRequest | LeaderResponse;
 
 type WriteMessage = Extract<ForwardMessage, { readonly type: 'forward' | 'forward-answer' }>;
 
@@ -41,7 +41,7 @@ export interface ForwardedMessage {
   readonly message: Exclude<ForwardMessage, { readonly type: 'forward' }>;
 }
 
-export interface ForwardsOptions {
+export interface ForwarderOptions {
   readonly scheduler: ActorRef<CompleteMessage, CompleteAnswer>;
   readonly calls: () => ActorRef<ForwardedMessage, unknown>;
   /** Best effort: the frame may be lost. */
@@ -55,12 +55,12 @@ export const COMPLETE_MS = 10_000;
 /** A quarter of the default NATS `max_payload`. A frame with a single message may be larger. */
 const FRAME_BYTES_MAX = 256 * 1024;
 
-export class Forwards {
-  readonly #options: ForwardsOptions;
+export class Forwarder {
+  readonly #options: ForwarderOptions;
   /** This turn's messages, by server. */
   readonly #waiting = new Map<string, WriteMessage[]>();
 
-  constructor(options: ForwardsOptions) {
+  constructor(options: ForwarderOptions) {
     this.#options = options;
   }
 

@@ -5,15 +5,15 @@
  */
 import type { Log } from '../base/telemetry.ts';
 import type { Clock } from '../base/time.ts';
-import { callerText, type Signed } from '../jobs/caller.ts';
+import { type Attributed, formatCaller } from '../jobs/caller.ts';
 import { changeMembership } from '../raft/membership.ts';
 import type { ConfigurationChange, RaftAnswer, RaftRequest, RaftStatus } from '../raft/raft-protocol.ts';
-import { judgeChange, judgeTransfer, SAFE } from './membership-rules.ts';
+import { checkChange, checkTransfer, SAFE } from './membership-rules.ts';
 
 export type MembershipRequest =
   | { readonly type: 'status' }
   /** `name` is the server's name for logging, since the leader may not know a new server's name yet. */
-  | ({ readonly type: 'configure'; readonly change: ConfigurationChange; readonly name?: string } & Signed)
+  | ({ readonly type: 'configure'; readonly change: ConfigurationChange; readonly name?: string } & Attributed)
   /** `to: null` selects the most up-to-date follower. */
   | { readonly type: 'transfer'; readonly to: string | null };
 
@@ -28,7 +28,7 @@ export type MembershipAnswer =
       readonly message: string;
     };
 
-type Answered = (answer: MembershipAnswer) => void;
+type Respond = (answer: MembershipAnswer) => void;
 
 export interface MembershipRequestsOptions {
   readonly node: string;
@@ -39,119 +39,120 @@ export interface MembershipRequestsOptions {
   readonly askRaft: (request: RaftRequest, answered: (answer: RaftAnswer | null) => void) => void;
   readonly after: (delayMs: number, run: () => void) => void;
   /** Fetches the status from the new leader after this server stepped down. Only a leader knows its peers' progress. */
-  readonly askLeader: (leader: string | null, answered: Answered) => void;
+  readonly askLeader: (leader: string | null, answered: Respond) => void;
 }
 
 const REQUESTS_MAX = 100;
 const COMMIT_MS = 5_000;
-const LOOK_MS = 50;
+const POLL_MS = 50;
 /** Most elections finish sooner. */
 const ELECTION_MS = 3_000;
 /** Three heartbeats, by which time every live peer has answered a new leader. */
-const HEAR_MS = 300;
+const PEER_GRACE_MS = 300;
 
 export class MembershipRequests {
   readonly #options: MembershipRequestsOptions;
   #requests = 0;
   /** When this server was first seen here as the leader of this term. */
-  #led = { term: -1, sinceMs: 0 };
+  #leadership = { term: -1, sinceMs: 0 };
 
   constructor(options: MembershipRequestsOptions) {
     this.#options = options;
   }
 
-  execute(request: MembershipRequest, answered: Answered): void {
+  execute(request: MembershipRequest, answered: Respond): void {
     if (this.#requests >= REQUESTS_MAX) {
       return answered({ type: 'failed', code: 'overloaded', message: 'the leader has too many requests at once' });
     }
     this.#requests += 1;
-    const end: Answered = (answer) => {
+    const respond: Respond = (answer) => {
       this.#requests -= 1;
       answered(answer);
     };
-    this.#look(NO_LEADER, end, (status) => {
-      if (request.type === 'configure') this.#configure(request, status, end);
-      else if (request.type === 'transfer') this.#transfer(request.to, status, end);
-      else end({ type: 'done', status, leader: status.leader });
+    this.#readStatus(NO_LEADER, respond, (status) => {
+      if (request.type === 'configure') this.#configure(request, status, respond);
+      else if (request.type === 'transfer') this.#transfer(request.to, status, respond);
+      else respond({ type: 'done', status, leader: status.leader });
     });
   }
 
   /** Reads the Raft status. `onTimeout` is the response if Raft does not reply. */
-  #look(silent: MembershipAnswer, end: Answered, heard: (status: RaftStatus) => void): void {
+  #readStatus(onTimeout: MembershipAnswer, respond: Respond, onStatus: (status: RaftStatus) => void): void {
     this.#options.askRaft({ type: 'status' }, (answer) => {
-      if (answer?.type !== 'status') return end(silent);
-      if (!this.#mayHearMore(answer)) return heard(answer);
-      this.#options.after(LOOK_MS, () => this.#look(silent, end, heard));
+      if (answer?.type !== 'status') return respond(onTimeout);
+      if (!this.#isAwaitingPeers(answer)) return onStatus(answer);
+      this.#options.after(POLL_MS, () => this.#readStatus(onTimeout, respond, onStatus));
     });
   }
 
   /** A new leader must wait to hear from its peers, or it would report them unreachable and reject changes. */
-  #mayHearMore({ role, term, peers }: RaftStatus): boolean {
+  #isAwaitingPeers({ role, term, peers }: RaftStatus): boolean {
     const nowMs = this.#options.clock.monotonic();
     if (role !== 'leader' || peers.every(({ isActive }) => isActive)) return false;
-    if (term !== this.#led.term) this.#led = { term, sinceMs: nowMs };
-    return nowMs - this.#led.sinceMs < HEAR_MS;
+    if (term !== this.#leadership.term) this.#leadership = { term, sinceMs: nowMs };
+    return nowMs - this.#leadership.sinceMs < PEER_GRACE_MS;
   }
 
-  #configure({ change, name, by }: Configure, status: RaftStatus, end: Answered): void {
+  #configure({ change, name, by }: Configure, status: RaftStatus, respond: Respond): void {
     const { node, nameOf, askRaft, clock, log } = this.#options;
-    const verdict = judgeChange(status, node, change, nameOf);
-    if (!verdict.isSafe) return end(conflict(verdict.message));
+    const verdict = checkChange(status, node, change, nameOf);
+    if (!verdict.isSafe) return respond(conflict(verdict.message));
     const replaces = change.type === 'add' && change.replaces !== null ? { replaces: nameOf(change.replaces) } : {};
     log.info(`membership change requested: ${change.type}`, {
       server: name ?? nameOf(change.node),
       ...replaces,
-      ...(by === undefined ? {} : { by: callerText(by) }),
+      ...(by === undefined ? {} : { by: formatCaller(by) }),
     });
     const untilMs = clock.monotonic() + COMMIT_MS;
     askRaft({ type: 'configure', change }, (answer) => {
-      if (answer?.type === 'configured') return this.#confirm(change, untilMs, end);
+      if (answer?.type === 'configured') return this.#confirm(change, untilMs, respond);
       // The change may be in the log.
-      if (answer?.type !== 'configure-refused') return end(UNKNOWN);
+      if (answer?.type !== 'configure-refused') return respond(UNKNOWN);
       const { code, message } = answer;
-      end(code === 'conflict' || code === 'invalid' ? { type: 'failed', code, message } : NO_LEADER);
+      respond(code === 'conflict' || code === 'invalid' ? { type: 'failed', code, message } : NO_LEADER);
     });
   }
 
-  #confirm(change: ConfigurationChange, untilMs: number, end: Answered): void {
+  #confirm(change: ConfigurationChange, untilMs: number, respond: Respond): void {
     const { clock, after } = this.#options;
-    this.#look(UNKNOWN, end, (status) => {
-      if (isDone(status, change)) this.#tell(status, end);
-      else if (clock.monotonic() >= untilMs) end(UNKNOWN);
-      else after(LOOK_MS, () => this.#confirm(change, untilMs, end));
+    this.#readStatus(UNKNOWN, respond, (status) => {
+      if (isDone(status, change)) this.#respondWithStatus(status, respond);
+      else if (clock.monotonic() >= untilMs) respond(UNKNOWN);
+      else after(POLL_MS, () => this.#confirm(change, untilMs, respond));
     });
   }
 
-  #transfer(to: string | null, status: RaftStatus, end: Answered): void {
+  #transfer(to: string | null, status: RaftStatus, respond: Respond): void {
     const { node, nameOf, askRaft } = this.#options;
-    if (to === node && status.role === 'leader') return end({ type: 'done', status, leader: node });
-    const verdict = to === null ? SAFE : judgeTransfer(status, to, nameOf);
-    if (!verdict.isSafe) return end(conflict(verdict.message));
+    if (to === node && status.role === 'leader') return respond({ type: 'done', status, leader: node });
+    const verdict = to === null ? SAFE : checkTransfer(status, to, nameOf);
+    if (!verdict.isSafe) return respond(conflict(verdict.message));
     askRaft({ type: 'transfer', ...(to === null ? {} : { to }) }, (answer) => {
-      if (answer?.type !== 'transferred') return end(UNKNOWN);
+      if (answer?.type !== 'transferred') return respond(UNKNOWN);
       const { leader } = answer;
       if (leader === null || leader === node) {
         const why = 'no other server took over within an election timeout, so the leader is unchanged';
-        return end(conflict(`${why}: check that the target is running and has caught up`));
+        return respond(conflict(`${why}: check that the target is running and has caught up`));
       }
-      if (to === null || to === leader) return this.#look(UNKNOWN, end, (found) => this.#tell(found, end));
-      end(conflict(`${nameOf(leader)} became the leader instead of the requested server: try again`));
+      if (to === null || to === leader)
+        return this.#readStatus(UNKNOWN, respond, (found) => this.#respondWithStatus(found, respond));
+      respond(conflict(`${nameOf(leader)} became the leader instead of the requested server: try again`));
     });
   }
 
-  #tell(status: RaftStatus, end: Answered): void {
+  #respondWithStatus(status: RaftStatus, respond: Respond): void {
     const { node, askLeader, clock, after } = this.#options;
     const { role, leader, configuration } = status;
     const [other = null] = configuration.voters;
-    if (role === 'leader') return end({ type: 'done', status, leader });
-    if (leader !== null || configuration.voters.includes(node)) return askLeader(leader, end);
+    if (role === 'leader') return respond({ type: 'done', status, leader });
+    if (leader !== null || configuration.voters.includes(node)) return askLeader(leader, respond);
     // A removed server no longer hears from the leader, so poll a remaining voter until it knows one.
     const untilMs = clock.monotonic() + ELECTION_MS;
     const askOther = (): void =>
       askLeader(other, (answer) => {
         const isEarly = answer.type === 'done' && answer.leader === null && clock.monotonic() < untilMs;
-        if (isEarly) after(LOOK_MS, askOther);
-        else end(answer);
+        if (isEarly) after(POLL_MS, askOther);
+        else respond(answer);
       });
     askOther();
   }

@@ -10,7 +10,7 @@ export type Verdict = { readonly isSafe: true } | { readonly isSafe: false; read
 export const SAFE: Verdict = { isSafe: true };
 
 /** `status` must be the leader's. `nameOf` is used in the error message. */
-export function judgeChange(
+export function checkChange(
   status: RaftStatus,
   own: string,
   change: ConfigurationChange,
@@ -18,7 +18,7 @@ export function judgeChange(
 ): Verdict {
   if (change.type !== 'remove' || !status.configuration.voters.includes(change.node)) return SAFE;
   const rest = status.configuration.voters.filter((voter) => voter !== change.node);
-  const alive = rest.filter((voter) => isWell(status, own, voter));
+  const alive = rest.filter((voter) => isHealthy(status, own, voter));
   const needed = majority(rest.length);
   if (rest.length === 0) return unsafe(`${nameOf(change.node)} is the only server that votes`);
   if (alive.length >= needed) return SAFE;
@@ -30,7 +30,7 @@ export function judgeChange(
 }
 
 /** A transfer to a server that cannot take over would leave the cluster without a leader for nothing. */
-export function judgeTransfer(status: RaftStatus, to: string, nameOf: (node: string) => string): Verdict {
+export function checkTransfer(status: RaftStatus, to: string, nameOf: (node: string) => string): Verdict {
   const { configuration, peers } = status;
   if (!configuration.voters.includes(to)) return unsafe(`${nameOf(to)} does not vote, so it cannot lead`);
   const peer = peers.find(({ node }) => node === to);
@@ -39,7 +39,7 @@ export function judgeTransfer(status: RaftStatus, to: string, nameOf: (node: str
 }
 
 /** Tracks how long each server has been unreachable from the current leader. */
-export class SilentServers {
+export class UnreachableServers {
   readonly #sinceMs = new Map<string, number>();
 
   look({ peers }: RaftStatus, nowMs: number): void {
@@ -71,10 +71,10 @@ export type Sweep =
   | { readonly type: 'keep'; readonly node: string; readonly silentMs: number; readonly why: string };
 
 /** Picks at most one server that has been unreachable for `afterMs` or longer, for the autopilot. */
-export function chooseGone(
+export function chooseDeadServer(
   status: RaftStatus,
   own: string,
-  silent: SilentServers,
+  silent: UnreachableServers,
   { afterMs, nowMs }: { readonly afterMs: number; readonly nowMs: number },
 ): Sweep {
   const { configuration, isConfigurationCommitted, peers } = status;
@@ -92,13 +92,13 @@ export function chooseGone(
     return { type: 'keep', ...longest, why: `only ${rest.length} voters would remain: replace it` };
   }
   // Do not remove a voter while another is unhealthy, or the cluster could shrink step by step to an arbitrary rest.
-  if (!rest.every((voter) => isWell(status, own, voter))) {
+  if (!rest.every((voter) => isHealthy(status, own, voter))) {
     return { type: 'keep', ...longest, why: 'not all other servers are healthy' };
   }
   return { type: 'remove', ...longest };
 }
 
-function isWell({ peers, isWounded }: RaftStatus, own: string, node: string): boolean {
+function isHealthy({ peers, isWounded }: RaftStatus, own: string, node: string): boolean {
   if (node === own) return !isWounded;
   const peer = peers.find((other) => other.node === node);
   return peer?.isActive === true && !peer.isWounded;

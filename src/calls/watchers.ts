@@ -45,11 +45,11 @@ export class Watchers {
   }
 
   /** `fromEvent` is the finished run, if the event carries it. */
-  ended(run: string, told: FinishedRun | null): void {
-    if (this.#byRun.has(run)) this.#tell(run, told ?? this.#read(run) ?? null);
+  ended(run: string, fromEvent: FinishedRun | null): void {
+    if (this.#byRun.has(run)) this.#notify(run, fromEvent ?? this.#read(run) ?? null);
   }
 
-  #tell(run: string, finished: FinishedRun | null): void {
+  #notify(run: string, finished: FinishedRun | null): void {
     const watchers = this.#byRun.get(run);
     if (watchers === undefined) return;
     this.#byRun.delete(run);
@@ -59,7 +59,7 @@ export class Watchers {
 
   /** Releases the watchers of a deleted job's runs. */
   onJobDeleted(uid: string): void {
-    for (const run of this.#byRun.keys()) if (run.startsWith(`${uid}-`)) this.#tell(run, null);
+    for (const run of this.#byRun.keys()) if (run.startsWith(`${uid}-`)) this.#notify(run, null);
   }
 
   /** A new storage name means that a snapshot was installed, which emits no events, so recheck every run. */
@@ -68,7 +68,7 @@ export class Watchers {
     this.#storageName = storageName;
     for (const run of this.#byRun.keys()) {
       const row = this.#rowOf(run);
-      if (row === undefined || isFinished(row.state)) this.#tell(run, this.#read(run) ?? null);
+      if (row === undefined || isFinished(row.state)) this.#notify(run, this.#read(run) ?? null);
     }
   }
 

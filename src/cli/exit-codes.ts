@@ -6,7 +6,7 @@ import type { ErrorCode } from '../base/errors.ts';
 export const CLIENT_FAILED = 125;
 
 /** Exit handler for the argument parser, which also calls it (with code 0) after printing help. */
-export function exitOnMistake({ exitCode }: { readonly exitCode: number }): never {
+export function exitOnUsageError({ exitCode }: { readonly exitCode: number }): never {
   process.exit(exitCode === 0 ? 0 : CLIENT_FAILED);
 }
 

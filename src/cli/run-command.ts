@@ -2,13 +2,13 @@
 import { Command } from 'commander';
 import { compileEarly } from '../base/system-compiler.ts';
 import {
-  adviseOnMistakes,
+  addUsageHints,
   isClientCommand,
   registerClientCommand,
   registerClientCommands,
 } from './commands/client-commands.ts';
-import { exitOnMistake } from './exit-codes.ts';
-import { leaveProcessOne } from './node/process-one.ts';
+import { exitOnUsageError } from './exit-codes.ts';
+import { execUnderInit } from './node/process-one.ts';
 
 const NODE_COMMANDS: readonly string[] = ['dev', 'server', 'agent'];
 
@@ -16,13 +16,13 @@ export async function runCommand(version: string): Promise<void> {
   const [, , word = '', next] = process.argv;
   const isNode = NODE_COMMANDS.includes(word);
   if (isNode) {
-    leaveProcessOne();
+    execUnderInit();
     compileEarly();
   }
   const program = new Command('carillon')
     .description('A highly available job scheduler and queue.')
     .version(version)
-    .exitOverride(exitOnMistake)
+    .exitOverride(exitOnUsageError)
     .addHelpText(
       'after',
       '\nStart here:\n  $ carillon dev                 start a single node for development\n  $ carillon server --help       start a cluster server\n  $ carillon job put --help      create a job\n\nClient commands print an error and exit with status 125 if the request fails.',
@@ -32,7 +32,7 @@ export async function runCommand(version: string): Promise<void> {
   else {
     const { agentCommand, devCommand, serverCommand } = await import('./node/node-commands.ts');
     program.addCommand(devCommand(version)).addCommand(serverCommand(version)).addCommand(agentCommand(version));
-    if (isNode) adviseOnMistakes(program);
+    if (isNode) addUsageHints(program);
     else await registerClientCommands(program);
   }
   await program.parseAsync();

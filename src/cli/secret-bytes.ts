@@ -3,51 +3,51 @@ import { createHmac } from 'node:crypto';
 import { decodeText } from '../base/text.ts';
 
 /** A string describes what is wrong with the file. */
-export type Reading<Value> = { readonly value: Value } | string;
+export type ParseResult<Value> = { readonly value: Value } | string;
 
 /** Derives the default API token. It is the same on all servers and does not reveal the key. */
-export function tokenOfKey(clusterKey: Uint8Array): string {
+export function deriveApiToken(clusterKey: Uint8Array): string {
   return createHmac('sha256', clusterKey).update('api token').digest('hex');
 }
 
 /** Shorter secrets could be guessed. */
 export const SECRET_BYTES_MIN = 16;
 
-export function readToken(bytes: Uint8Array): Reading<string> {
-  const token = (textOf(bytes) ?? '\0').trim();
+export function readToken(bytes: Uint8Array): ParseResult<string> {
+  const token = (decodeOrUndefined(bytes) ?? '\0').trim();
   if (!/^[\x21-\x7e]*$/.test(token)) return 'must contain only visible ASCII characters';
   return token.length < SECRET_BYTES_MIN ? tooShort(token.length) : { value: token };
 }
 
 /** A key may be any bytes. An ASCII key is decoded first, so that the file's text encoding does not change it. */
-export function readKey(bytes: Uint8Array): Reading<Uint8Array> {
-  const text = textOf(bytes) ?? '';
+export function readKey(bytes: Uint8Array): ParseResult<Uint8Array> {
+  const text = decodeOrUndefined(bytes) ?? '';
   const isAscii = /^[\t\n\r\x20-\x7e]+$/.test(text);
-  const key = withoutLineEnd(isAscii ? text : Buffer.from(bytes).toString('latin1'));
+  const key = stripNewline(isAscii ? text : Buffer.from(bytes).toString('latin1'));
   return key.length < SECRET_BYTES_MIN ? tooShort(key.length) : { value: new Uint8Array(Buffer.from(key, 'latin1')) };
 }
 
-export function readPassword(bytes: Uint8Array): Reading<string> {
-  const text = textOf(bytes);
+export function readPassword(bytes: Uint8Array): ParseResult<string> {
+  const text = decodeOrUndefined(bytes);
   if (text === undefined) return 'is not UTF-8';
-  const password = withoutLineEnd(text);
+  const password = stripNewline(text);
   return password === '' ? 'is empty' : { value: password };
 }
 
 /** Validated up front, because the NATS client would retry with bad credentials forever. */
-export function readCredentials(bytes: Uint8Array): Reading<Uint8Array> {
-  const text = textOf(bytes) ?? '';
+export function readCredentials(bytes: Uint8Array): ParseResult<Uint8Array> {
+  const text = decodeOrUndefined(bytes) ?? '';
   const isComplete = text.includes('-----BEGIN NATS USER JWT-----') && text.includes('-----BEGIN USER NKEY SEED-----');
   return isComplete
     ? { value: new TextEncoder().encode(text) }
     : 'is not a NATS credentials file: the JWT or the seed is missing';
 }
 
-export function readPem(bytes: Uint8Array): Reading<string> {
+export function readPem(bytes: Uint8Array): ParseResult<string> {
   const text = Buffer.from(bytes).toString('latin1');
   if (/^-----BEGIN [A-Z0-9 ]+-----/m.test(text)) return { value: text };
   // OpenSSL reads the file itself, and cannot handle a byte-order mark or UTF-16.
-  const isMarked = /^-----BEGIN /m.test(textOf(bytes) ?? '');
+  const isMarked = /^-----BEGIN /m.test(decodeOrUndefined(bytes) ?? '');
   return isMarked ? 'is PEM with a byte-order mark: save it as plain ASCII' : 'is not PEM';
 }
 
@@ -56,7 +56,7 @@ function tooShort(length: number): string {
 }
 
 /** Returns undefined if the bytes are not text. The decoding error would reveal part of a secret. */
-function textOf(bytes: Uint8Array): string | undefined {
+function decodeOrUndefined(bytes: Uint8Array): string | undefined {
   try {
     return decodeText(bytes, 'the file');
   } catch {
@@ -65,6 +65,6 @@ function textOf(bytes: Uint8Array): string | undefined {
 }
 
 /** A trailing newline comes from the editor and is not part of the secret. */
-function withoutLineEnd(text: string): string {
+function stripNewline(text: string): string {
   return text.replace(/[\r\n]+$/, '');
 }

@@ -1,8 +1,8 @@
 /** The client interface that both transports implement, and helpers that turn responses into values and errors. */
 import type { OperationName } from '../api/operation-table.ts';
-import { CodedError, type ErrorCode, type ErrorReason, type Fault, messageOf } from '../base/errors.ts';
+import { CodedError, type ErrorCode, type ErrorReason, messageOf, type ValidationError } from '../base/errors.ts';
 import { readStaleness, type Staleness, stalenessWarning } from '../jobs/staleness.ts';
-import { withoutSecrets, withWhere } from './shown-address.ts';
+import { redactUrl, withConnectionFlags } from './shown-address.ts';
 
 /** The server address, and the option names that error messages suggest changing. */
 export interface Target {
@@ -63,7 +63,7 @@ export interface ClientReply {
 }
 
 /** Sends a request and throws on an error response. `subject` is what any warnings refer to. */
-export type Ask = (call: ClientCall, subject?: string) => Promise<ClientReply>;
+export type SendRequest = (call: ClientCall, subject?: string) => Promise<ClientReply>;
 
 /** One event of a streaming operation. */
 export interface ClientEvent {
@@ -74,9 +74,9 @@ export interface ClientEvent {
 }
 
 /** Idle timeout of an event stream. Servers send keep-alives more often than this. */
-export const EVENTS_SILENCE_MS = 15_000;
+export const EVENTS_IDLE_MS = 15_000;
 /** Idle timeout of a download. */
-export const FILE_SILENCE_MS = 60_000;
+export const DOWNLOAD_IDLE_MS = 60_000;
 
 export interface Client extends Target {
   /** Throws if no response arrives. An error response is returned like any other. */
@@ -96,13 +96,18 @@ export interface Problem {
   readonly code?: ErrorCode | undefined;
   readonly reason?: ErrorReason | undefined;
   readonly detail?: string;
-  readonly errors?: readonly Fault[] | undefined;
+  readonly errors?: readonly ValidationError[] | undefined;
 }
 
 /** Throws for an error response. `where` holds connection flags to append to the commands that it suggests. */
-export function accepted(reply: ClientReply, target: Target, where = ''): ClientReply {
+export function throwIfError(reply: ClientReply, target: Target, where = ''): ClientReply {
   if (reply.status < 300) return reply;
-  const { code = CODES.get(reply.status), detail = foreign(reply, target), errors, reason } = readProblem(reply.text);
+  const {
+    code = STATUS_CODES.get(reply.status),
+    detail = foreignResponseText(reply, target),
+    errors,
+    reason,
+  } = readProblem(reply.text);
   throw failureOf(
     { code, detail: reply.status === 401 ? `${detail}\n${target.names.token}` : detail, errors, reason },
     where,
@@ -133,25 +138,25 @@ export function reportStaleness({ onStale }: ClientOptions, header: ClientReply[
 /** Converts a problem response into an error that lists all its validation errors. */
 export function failureOf({ code = 'invalid', detail = '', errors = [], reason }: Problem, where: string): CodedError {
   // `detail` already contains the first one.
-  const others = errors.slice(1).map((fault) => `  ${faultText(fault)}`);
-  return new CodedError(code, [withWhere(detail, where), ...others].join('\n'), { reason });
+  const others = errors.slice(1).map((fault) => `  ${validationErrorText(fault)}`);
+  return new CodedError(code, [withConnectionFlags(detail, where), ...others].join('\n'), { reason });
 }
 
-export function faultText({ field, value, message, allowed }: Fault): string {
+export function validationErrorText({ field, value, message, allowed }: ValidationError): string {
   const shown = value === undefined || value === null || value === '' ? '' : ` ${JSON.stringify(value)}`;
   return `${field}${shown}: ${message}; allowed: ${allowed}`;
 }
 
 /** Describes an error response without a `detail`, which cannot have come from Carillon. */
-function foreign({ status, header }: ClientReply, { url, names }: Target): string {
-  const place = header('Location');
-  if (status < 400 && place !== undefined)
-    return `${withoutSecrets(url)} responded with ${status}, a redirect to ${place}, and did nothing; set ${names.url} to that server`;
-  return `${withoutSecrets(url)} responded with ${status} and does not look like a Carillon server. Set ${names.url}`;
+function foreignResponseText({ status, header }: ClientReply, { url, names }: Target): string {
+  const location = header('Location');
+  if (status < 400 && location !== undefined)
+    return `${redactUrl(url)} responded with ${status}, a redirect to ${location}, and did nothing; set ${names.url} to that server`;
+  return `${redactUrl(url)} responded with ${status} and does not look like a Carillon server. Set ${names.url}`;
 }
 
 /** Error codes for responses from a proxy, which carry only a status. */
-const CODES: ReadonlyMap<number, ErrorCode> = new Map([
+const STATUS_CODES: ReadonlyMap<number, ErrorCode> = new Map([
   [401, 'unauthorized'],
   [429, 'overloaded'],
   [500, 'internal'],
@@ -163,7 +168,7 @@ const CODES: ReadonlyMap<number, ErrorCode> = new Map([
 ]);
 
 /** Errors caused by the request itself; a different request may succeed immediately. */
-const OF_ONE_REQUEST: ReadonlySet<ErrorCode> = new Set([
+const REQUEST_ERRORS: ReadonlySet<ErrorCode> = new Set([
   'invalid',
   'forbidden',
   'not-found',
@@ -173,8 +178,8 @@ const OF_ONE_REQUEST: ReadonlySet<ErrorCode> = new Set([
   'request-id-reused',
 ]);
 
-export function isOfOneRequest({ code }: CodedError): boolean {
-  return OF_ONE_REQUEST.has(code);
+export function isRequestError({ code }: CodedError): boolean {
+  return REQUEST_ERRORS.has(code);
 }
 
 function readProblem(text: string): Problem {
@@ -211,27 +216,27 @@ function parseAny(reply: ClientReply, parse: Parse = JSON.parse): unknown {
 
 /** The error for a request that never reached the server: what failed, at which address, and what to try. */
 export function unreachable({ url, names }: Target, cause: unknown, timeoutMs: number): CodedError {
-  const isDistrusted = DISTRUST.has((cause as NodeJS.ErrnoException).code ?? '');
-  const advice = isDistrusted ? 'set SSL_CERT_FILE to the CA certificate' : `is a node running there? Set ${names.url}`;
-  const text = `cannot reach ${withoutSecrets(url)}: ${reasonOf(cause, timeoutMs)}; ${advice}`;
+  const isUntrusted = UNTRUSTED_CERTIFICATE.has((cause as NodeJS.ErrnoException).code ?? '');
+  const advice = isUntrusted ? 'set SSL_CERT_FILE to the CA certificate' : `is a node running there? Set ${names.url}`;
+  const text = `cannot reach ${redactUrl(url)}: ${reasonOf(cause, timeoutMs)}; ${advice}`;
   return new CodedError('no-leader', text, { cause });
 }
 
 /** The error for a request that was sent but not answered, and so may have taken effect. */
 export function unanswered({ url }: Target, cause: unknown, timeoutMs: number): CodedError {
-  const text = `${withoutSecrets(url)} was asked and did not answer: ${reasonOf(cause, timeoutMs)}`;
+  const text = `${redactUrl(url)} was asked and did not answer: ${reasonOf(cause, timeoutMs)}`;
   return new CodedError('outcome-unknown', text, { cause });
 }
 
 function reasonOf(cause: unknown, timeoutMs: number): string {
   const { code, name } = cause as NodeJS.ErrnoException;
   if (name === 'AbortError' || name === 'TimeoutError') return `no answer within ${timeoutMs / 1_000} s`;
-  const words = REASONS.get(code ?? '');
-  return words === undefined ? messageOf(cause) : `${words} (${code})`;
+  const description = REASONS.get(code ?? '');
+  return description === undefined ? messageOf(cause) : `${description} (${code})`;
 }
 
 /** Error codes for a server certificate that no trusted CA has signed. */
-const DISTRUST: ReadonlySet<string> = new Set([
+const UNTRUSTED_CERTIFICATE: ReadonlySet<string> = new Set([
   'DEPTH_ZERO_SELF_SIGNED_CERT',
   'SELF_SIGNED_CERT_IN_CHAIN',
   'UNABLE_TO_GET_ISSUER_CERT',
@@ -240,7 +245,7 @@ const DISTRUST: ReadonlySet<string> = new Set([
 ]);
 
 const REASONS: ReadonlyMap<string, string> = new Map([
-  ...[...DISTRUST].map((code) => [code, 'its certificate is signed by an untrusted CA'] as const),
+  ...[...UNTRUSTED_CERTIFICATE].map((code) => [code, 'its certificate is signed by an untrusted CA'] as const),
   ['ECONNREFUSED', 'nothing listens there'],
   ['ENOTFOUND', 'unknown host name'],
   ['EAI_AGAIN', 'temporary DNS failure'],

@@ -1,14 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import { OPERATIONS } from '../api/operation-table.ts';
 import type { Job } from '../api/rows/job-answers.ts';
-import type { OperationRow } from '../api/rows/row.ts';
+import type { OperationDefinition } from '../api/rows/row.ts';
 import type { StartedRun, WholeRun } from '../api/rows/run-answers.ts';
 import { CodedError } from '../base/errors.ts';
 import { isFinished } from '../jobs/run.ts';
-import { type Ask, accepted, type Client, parseItems, RUN_TIMEOUT, warningOf } from './client.ts';
-import { askList, everyItem } from './pages.ts';
-import { Patience, patient, unbroken } from './patience.ts';
-import { lookUntilEnded } from './run-end.ts';
+import { type Client, parseItems, RUN_TIMEOUT, type SendRequest, throwIfError, warningOf } from './client.ts';
+import { everyItem, fetchList } from './pages.ts';
+import { patient, RetryPolicy, resumableEvents } from './patience.ts';
+import { pollUntilFinished } from './run-end.ts';
 import {
   type AnswerOf,
   type BodyOf,
@@ -17,7 +17,7 @@ import {
   type FlatCallOf,
   type ItemOf,
   type ListName,
-  writeCall,
+  serializeCall,
 } from './typed-call.ts';
 import { type Work, Worker, type WorkOptions } from './worker.ts';
 
@@ -32,7 +32,7 @@ export class Connection {
   readonly #client: Client;
   readonly #note: (text: string) => void;
   readonly #warn: (text: string) => void;
-  readonly #end = new AbortController();
+  readonly #closing = new AbortController();
   readonly #workers = new Set<Worker>();
 
   /** Without `note`, server warnings go to `process.emitWarning`. */
@@ -44,16 +44,17 @@ export class Connection {
 
   /** Calls any API operation, such as `call('why', { name: 'report', time: '03:00' })`. */
   async call<Name extends CallName>(operation: Name, call?: FlatCallOf<Name>): Promise<AnswerOf<Name>> {
-    const { text } = await this.#ask(writeCall(operation, call, this.#warn));
+    const { text } = await this.#ask(serializeCall(operation, call, this.#warn));
     return JSON.parse(text) as AnswerOf<Name>;
   }
 
   /** Iterates over a list, fetching pages as needed, such as `each('run-list', { state: 'failed' })`. */
   async *each<Name extends ListName>(operation: Name, call?: FlatCallOf<Name>): AsyncGenerator<ItemOf<Name>> {
-    const written = writeCall(operation, call, this.#warn);
-    const asking = { ask: this.#ask, warn: this.#note };
-    const { query = {} }: OperationRow = OPERATIONS[operation];
-    const items = 'cursor' in query ? everyItem(asking, written) : parseItems(await askList(asking, written, {}));
+    const written = serializeCall(operation, call, this.#warn);
+    const requester = { ask: this.#ask, warn: this.#note };
+    const { query = {} }: OperationDefinition = OPERATIONS[operation];
+    const items =
+      'cursor' in query ? everyItem(requester, written) : parseItems(await fetchList(requester, written, {}));
     for await (const item of items) yield item as ItemOf<Name>;
   }
 
@@ -71,7 +72,7 @@ export class Connection {
       // An ephemeral job's records are deleted with it, so only a request that is open when the run finishes gets the
       // result. Do not retry: servers forget the request id after ten minutes, and would start another run.
       const query = { timeout: RUN_TIMEOUT };
-      const last = writeCall('run', { ...call, query, timeoutMs: RUN_TIMEOUT_MS + GRACE_MS });
+      const last = serializeCall('run', { ...call, query, timeoutMs: RUN_TIMEOUT_MS + GRACE_MS });
       const reply = await this.#client.call(last).catch(() => undefined);
       const answer = reply?.status === 200 ? (JSON.parse(reply.text) as AnswerOf<'run'>) : undefined;
       if (answer !== undefined && hasEnded(answer.run)) return answer.run;
@@ -88,7 +89,7 @@ export class Connection {
 
   /** Waits for a run to finish. Throws `deadline` after `timeoutMs` (default: no limit); the run continues. */
   async wait(run: string, timeoutMs = Number.POSITIVE_INFINITY): Promise<WholeRun> {
-    const { run: last } = await lookUntilEnded({ ask: this.#ask }, run, timeoutMs);
+    const { run: last } = await pollUntilFinished({ ask: this.#ask }, run, timeoutMs);
     if (isFinished(last.state)) return last;
     throw new CodedError(
       'deadline',
@@ -102,7 +103,7 @@ export class Connection {
    */
   work(job: string, work: Work, options: WorkOptions = {}): Worker {
     const call = async (body: BodyOf<'work'>, timeoutMs: number): Promise<AnswerOf<'work'>> => {
-      const reply = accepted(await this.#client.call(writeCall('work', { body, timeoutMs })), this.#client);
+      const reply = throwIfError(await this.#client.call(serializeCall('work', { body, timeoutMs })), this.#client);
       return JSON.parse(reply.text) as AnswerOf<'work'>;
     };
     const worker = new Worker({ call, note: this.#note }, job, work, options);
@@ -128,37 +129,37 @@ export class Connection {
    * reported all results.
    */
   async close(): Promise<void> {
-    this.#end.abort();
+    this.#closing.abort();
     await Promise.allSettled([...this.#workers].map((worker) => worker.close()));
     await this.#client.close();
   }
 
-  readonly #ask: Ask = (call) => {
-    const ask: Ask = async (asked) => {
+  readonly #ask: SendRequest = (call) => {
+    const ask: SendRequest = async (asked) => {
       const reply = await this.#client.call(asked);
       // An unhealthy server returns its health report with status 503.
       const isHealth = asked.operation === 'health' && reply.text.startsWith('{"status":');
-      if (!isHealth) accepted(reply, this.#client);
+      if (!isHealth) throwIfError(reply, this.#client);
       const warning = warningOf(reply);
       // A `put` response carries its warnings in the body. Warn of unknown fields anyway, since a dropped field may
       // matter.
-      const isTold = asked.operation !== 'put' || reply.header('Carillon-Unknown-Fields') !== undefined;
-      if (warning !== undefined && isTold) this.#warn(`${asked.operation}: ${warning}`);
+      const shouldWarn = asked.operation !== 'put' || reply.header('Carillon-Unknown-Fields') !== undefined;
+      if (warning !== undefined && shouldWarn) this.#warn(`${asked.operation}: ${warning}`);
       return reply;
     };
-    return patient(ask, this.#patience())(call);
+    return patient(ask, this.#retryPolicy())(call);
   };
 
   async *#follow<Name extends 'logs' | 'events'>(operation: Name, call: CallOf<Name>): AsyncGenerator<AnswerOf<Name>> {
-    const following = { client: this.#client, patience: this.#patience(), retriesFirstEvent: true };
+    const streamOptions = { client: this.#client, patience: this.#retryPolicy(), retriesFirstEvent: true };
     // Skip keep-alives, which arrive as events over NATS.
-    for await (const { text } of unbroken(following, writeCall(operation, call)))
+    for await (const { text } of resumableEvents(streamOptions, serializeCall(operation, call)))
       if (!text.startsWith('{"type":"waiting"')) yield JSON.parse(text) as AnswerOf<Name>;
   }
 
   /** Each request gets its own retry budget, so that an earlier failure does not count against it. */
-  #patience(): Patience {
-    return new Patience({ note: this.#note, signal: this.#end.signal, isAnswered: true });
+  #retryPolicy(): RetryPolicy {
+    return new RetryPolicy({ note: this.#note, signal: this.#closing.signal, isAnswered: true });
   }
 }
 

@@ -2,19 +2,19 @@ import type { IncomingMessage } from 'node:http';
 import { CALLER_HEADER, EVENTS_TYPE } from '../api/http-names.ts';
 import { CodedError } from '../base/errors.ts';
 import { http, https } from '../base/system-http.ts';
-import { ADDRESS_MS, PROBE_MS, trustedAuthorities } from '../base/system-outgoing.ts';
+import { CONNECT_ATTEMPT_MS, KEEP_ALIVE_PROBE_MS, trustedCas } from '../base/system-outgoing.ts';
 import {
-  accepted,
   CALL_TIMEOUT_MS,
   type Client,
   type ClientCall,
   type ClientEvent,
   type ClientOptions,
   type ClientReply,
-  EVENTS_SILENCE_MS,
-  FILE_SILENCE_MS,
+  DOWNLOAD_IDLE_MS,
+  EVENTS_IDLE_MS,
   RUN_TIMEOUT,
   reportStaleness,
+  throwIfError,
   unanswered,
   unreachable,
 } from './client.ts';
@@ -26,15 +26,15 @@ export function openHttpClient(options: ClientOptions): Client {
   // Accept addresses that end in /v1, as Dkron clients are configured.
   const prefix = base.pathname.replace(/(\/v1)?\/*$/, '');
   const isHttps = base.protocol === 'https:';
-  const dialing = { keepAlive: true, autoSelectFamilyAttemptTimeout: ADDRESS_MS };
+  const agentOptions = { keepAlive: true, autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS };
   const agent = isHttps
-    ? new (https().Agent)({ ...dialing, ca: trustedAuthorities().certificates })
-    : new http.Agent(dialing);
-  const open = (call: ClientCall, wanted: Wanted): Promise<IncomingMessage> =>
+    ? new (https().Agent)({ ...agentOptions, ca: trustedCas().certificates })
+    : new http.Agent(agentOptions);
+  const open = (call: ClientCall, expected: ResponseOptions): Promise<IncomingMessage> =>
     new Promise((resolve, reject) => {
       const { method, path } = routeOf(call);
       const url = new URL(`${prefix}${path}${queryText(call)}`, base);
-      const headers: Record<string, string> = { Accept: wanted.accept };
+      const headers: Record<string, string> = { Accept: expected.accept };
       if (options.token !== undefined) headers['Authorization'] = `Bearer ${options.token}`;
       if (options.userAgent !== undefined) headers['User-Agent'] = options.userAgent;
       // Node.js sends headers as Latin-1, so pass the UTF-8 bytes that way.
@@ -46,11 +46,11 @@ export function openHttpClient(options: ClientOptions): Client {
         headers['Content-Length'] = String(Buffer.byteLength(call.body));
       }
       // The agent determines whether TLS is used.
-      const request = http.request(url, { method, headers, agent, ...wanted.options }, (response) => {
+      const request = http.request(url, { method, headers, agent, ...expected.options }, (response) => {
         reportStaleness(options, headerOf(response));
         resolve(response);
       });
-      request.setSocketKeepAlive(true, PROBE_MS);
+      request.setSocketKeepAlive(true, KEEP_ALIVE_PROBE_MS);
       let isSent = false;
       request.on('finish', () => {
         isSent = true;
@@ -66,7 +66,7 @@ export function openHttpClient(options: ClientOptions): Client {
       });
       const failure = () => (isSent && isOpen ? unanswered : unreachable);
       request.on('timeout', () => request.destroy(new DOMException('', 'TimeoutError')));
-      request.on('error', (cause) => reject(failure()(options, cause, wanted.ms)));
+      request.on('error', (cause) => reject(failure()(options, cause, expected.ms)));
       request.end(call.body);
     });
   return {
@@ -84,10 +84,10 @@ export function openHttpClient(options: ClientOptions): Client {
       });
     },
     async *events(call) {
-      const ms = EVENTS_SILENCE_MS;
+      const ms = EVENTS_IDLE_MS;
       const response = await open(call, { ms, accept: EVENTS_TYPE, options: { timeout: ms } });
       try {
-        if (response.statusCode !== 200) accepted(await readReply(response), options);
+        if (response.statusCode !== 200) throwIfError(await readReply(response), options);
         yield* readEvents(response);
       } catch (cause) {
         throw cause instanceof CodedError ? cause : unanswered(options, cause, ms);
@@ -96,9 +96,9 @@ export function openHttpClient(options: ClientOptions): Client {
       }
     },
     async download(call) {
-      const ms = FILE_SILENCE_MS;
+      const ms = DOWNLOAD_IDLE_MS;
       const response = await open(call, { ms, accept: '*/*', options: { timeout: ms } });
-      if (response.statusCode !== 200) accepted(await readReply(response), options);
+      if (response.statusCode !== 200) throwIfError(await readReply(response), options);
       return { header: headerOf(response), bytes: readFile(response, (cause) => unanswered(options, cause, ms)) };
     },
     close: async () => agent.destroy(),
@@ -106,7 +106,7 @@ export function openHttpClient(options: ClientOptions): Client {
 }
 
 /** The accepted content type, and a timeout for the whole response (`signal`) or between chunks (`timeout`). */
-interface Wanted {
+interface ResponseOptions {
   readonly accept: string;
   readonly ms: number;
   readonly options: { readonly signal: AbortSignal } | { readonly timeout: number };
@@ -118,7 +118,7 @@ function routeOf({ operation, name, id }: ClientCall): { readonly method: string
   for (const route of ROUTES[operation]) {
     const [method = '', path = ''] = route.split(' ');
     const parts = path.split('/').map((part) => (part.startsWith(':') ? (part === ':id' ? id : name) : part));
-    const wrong = parts.find((part, place) => place > 0 && (part === '' || part === '.' || part === '..'));
+    const wrong = parts.find((part, index) => index > 0 && (part === '' || part === '.' || part === '..'));
     if (wrong !== undefined)
       throw new CodedError('invalid', `'${wrong}' is not a valid name: specify a job, run or node`);
     if (!parts.includes(undefined))
@@ -141,7 +141,7 @@ async function readReply(response: IncomingMessage): Promise<ClientReply> {
   const sent = Buffer.concat(chunks).toString('utf8');
   const text = sent.trimStart();
   return {
-    status: text.length < sent.length ? statusOfLate(text) : (response.statusCode ?? 0),
+    status: text.length < sent.length ? statusFromBody(text) : (response.statusCode ?? 0),
     header: headerOf(response),
     text,
   };
@@ -168,7 +168,7 @@ async function* readFile(
 }
 
 /** After keep-alives, status 200 has already been sent, so an error carries its real status in the body. */
-function statusOfLate(text: string): number {
+function statusFromBody(text: string): number {
   const { status } = JSON.parse(text) as { readonly status?: unknown };
   return typeof status === 'number' ? status : 200;
 }

@@ -8,39 +8,41 @@ import {
   PermissionViolationError,
 } from 'nats';
 import { parseNatsAddress } from '../api/doors/nats-address.ts';
-import { EVENT_HEADER, NOBODY } from '../api/doors/nats-events.ts';
+import { EVENT_HEADER, NO_RESPONDERS } from '../api/doors/nats-events.ts';
 import { CALLER_HEADER } from '../api/http-names.ts';
-import { type JsonOut, WrittenJson, writeJson } from '../api/json-text.ts';
+import { type JsonOut, RawJson, writeJson } from '../api/json-text.ts';
 import { OPERATIONS } from '../api/operation-table.ts';
-import type { OperationRow } from '../api/rows/row.ts';
+import type { OperationDefinition } from '../api/rows/row.ts';
 import { UNTIL_HEADER } from '../api/until.ts';
 import { CodedError } from '../base/errors.ts';
 import { membersOf } from '../base/json-parts.ts';
 import { dialNats } from '../cluster/nats-dial.ts';
-import { DIAL_MS, type NatsDoor } from '../cluster/nats-door.ts';
+import { DIAL_MS, type NatsEndpoint } from '../cluster/nats-door.ts';
 import { parseDuration } from '../jobs/duration.ts';
 import {
-  accepted,
   CALL_TIMEOUT_MS,
   type Client,
   type ClientCall,
   type ClientEvent,
   type ClientOptions,
   type ClientReply,
-  EVENTS_SILENCE_MS,
+  EVENTS_IDLE_MS,
   reportStaleness,
+  throwIfError,
   unanswered,
   unreachable,
 } from './client.ts';
-import { findCluster, STANDARD } from './nats-cluster.ts';
+import { DEFAULT_CLUSTER, findCluster } from './nats-cluster.ts';
 import { runAndWait, type SendOnce } from './nats-run.ts';
-import { NatsWire } from './nats-wire.ts';
-import { withoutSecrets } from './shown-address.ts';
+import { LazyNatsConnection } from './nats-wire.ts';
+import { redactUrl } from './shown-address.ts';
 
 export async function openNatsClient(options: ClientOptions): Promise<Client> {
-  const wire = await NatsWire.open(() =>
-    dialNats(doorOf(options), 'carillon client').catch((cause: unknown) => {
-      throw cause instanceof AuthorizationError ? refused(options, cause) : unreachable(options, cause, DIAL_MS);
+  const wire = await LazyNatsConnection.open(() =>
+    dialNats(endpointOf(options), 'carillon client').catch((cause: unknown) => {
+      throw cause instanceof AuthorizationError
+        ? authorizationError(options, cause)
+        : unreachable(options, cause, DIAL_MS);
     }),
   );
   const found = wire.hold();
@@ -53,16 +55,16 @@ export async function openNatsClient(options: ClientOptions): Promise<Client> {
   found();
   const subjectOf = (call: ClientCall): string => {
     const { operation } = call;
-    if (options.cluster === undefined && cluster !== STANDARD && !isRead(operation)) {
-      if (!isForRunners(call)) throw unnamed(options, cluster);
-      tellCluster();
+    if (options.cluster === undefined && cluster !== DEFAULT_CLUSTER && !isRead(operation)) {
+      if (!isRunnerRequest(call)) throw clusterRequiredError(options, cluster);
+      noteCluster();
     }
     return `carillon.${cluster}.api.${OPERATIONS[operation === 'ready' ? 'health' : operation].nats}`;
   };
-  const tellCluster = once(() =>
+  const noteCluster = once(() =>
     options.note?.(`using cluster ${cluster}, the only one found; set ${options.names.cluster} to choose another`),
   );
-  const whose = () => {
+  const authHeaders = () => {
     const headers = createHeaders();
     if (options.caller !== undefined) headers.set(CALLER_HEADER, options.caller);
     if (options.token !== undefined) headers.set('Authorization', `Bearer ${options.token}`);
@@ -70,10 +72,10 @@ export async function openNatsClient(options: ClientOptions): Promise<Client> {
   };
   const ask: SendOnce = async (call, timeoutMs, requestId) => {
     const timeout = await wire.untilConnected(timeoutMs);
-    const headers = whose();
+    const headers = authHeaders();
     // Reads need no request id, but servers recognise the CLI by its presence.
     if (options.userAgent === undefined || !isRead(call.operation)) headers.set('Nats-Msg-Id', requestId);
-    headers.set(UNTIL_HEADER, String(Date.now() + timeout + CLOCKS_MS));
+    headers.set(UNTIL_HEADER, String(Date.now() + timeout + CLOCK_SKEW_MS));
     if (call.ifMatch) headers.set('If-Match', call.ifMatch);
     const reply = replyOf(await wire.connection.request(subjectOf(call), bodyOf(call), { timeout, headers }));
     reportStaleness(options, reply.header);
@@ -82,22 +84,22 @@ export async function openNatsClient(options: ClientOptions): Promise<Client> {
   async function* eventsOf(connection: NatsConnection, call: ClientCall): AsyncGenerator<ClientEvent> {
     const inbox = createInbox();
     const messages = connection.subscribe(inbox);
-    const silence = setTimeout(() => messages.unsubscribe(), EVENTS_SILENCE_MS);
+    const idleTimer = setTimeout(() => messages.unsubscribe(), EVENTS_IDLE_MS);
     try {
-      connection.publish(subjectOf(call), bodyOf(call), { reply: inbox, headers: whose() });
+      connection.publish(subjectOf(call), bodyOf(call), { reply: inbox, headers: authHeaders() });
       for await (const message of messages) {
-        silence.refresh();
-        if (message.headers?.code === NOBODY) throw failure(options, new Error('no responders'), 0);
+        idleTimer.refresh();
+        if (message.headers?.code === NO_RESPONDERS) throw failure(options, new Error('no responders'), 0);
         const reply = replyOf(message);
         reportStaleness(options, reply.header);
-        accepted(reply, options);
+        throwIfError(reply, options);
         if (reply.text === '') return;
         yield { id: reply.header(EVENT_HEADER) ?? '', text: reply.text };
         // End the stream for a slow consumer, which then resumes it, rather than buffer without limit.
         if (messages.getPending() > PENDING_MAX) return;
       }
     } finally {
-      clearTimeout(silence);
+      clearTimeout(idleTimer);
       messages.unsubscribe();
     }
   }
@@ -106,8 +108,8 @@ export async function openNatsClient(options: ClientOptions): Promise<Client> {
     names: options.names,
     async call(call) {
       const timeoutMs = call.timeoutMs ?? CALL_TIMEOUT_MS;
-      const letGo = wire.hold();
-      const beganMs = performance.now();
+      const release = wire.hold();
+      const startedMs = performance.now();
       const waitMs = call.operation === 'run' ? parseDuration(call.query?.['timeout'] ?? '') : undefined;
       try {
         return await (waitMs === undefined
@@ -115,27 +117,27 @@ export async function openNatsClient(options: ClientOptions): Promise<Client> {
           : runAndWait(ask, call, waitMs, options));
       } catch (cause) {
         // Report the elapsed time, not the timeout: waiting for a run ends early if no server is left.
-        const elapsedSeconds = Math.round((performance.now() - beganMs) / 1_000);
+        const elapsedSeconds = Math.round((performance.now() - startedMs) / 1_000);
         throw failure(options, cause, elapsedSeconds * 1_000);
       } finally {
-        letGo();
+        release();
       }
     },
     async *events(call) {
-      const letGo = wire.hold();
+      const release = wire.hold();
       try {
-        await wire.untilConnected(EVENTS_SILENCE_MS);
+        await wire.untilConnected(EVENTS_IDLE_MS);
         yield* eventsOf(wire.connection, call);
       } catch (cause) {
-        throw failure(options, cause, EVENTS_SILENCE_MS);
+        throw failure(options, cause, EVENTS_IDLE_MS);
       } finally {
-        letGo();
+        release();
       }
     },
     download: () => {
       const advice = `set ${options.names.url} to a server's http:// address`;
       return Promise.reject(
-        new CodedError('invalid', `downloads require HTTP, but ${withoutSecrets(options.url)} is NATS: ${advice}`),
+        new CodedError('invalid', `downloads require HTTP, but ${redactUrl(options.url)} is NATS: ${advice}`),
       );
     },
     close: () => wire.close(),
@@ -143,7 +145,7 @@ export async function openNatsClient(options: ClientOptions): Promise<Client> {
 }
 
 /** Allowed clock skew between client and servers. Servers remember request ids for longer than this. */
-const CLOCKS_MS = 5 * 60_000;
+const CLOCK_SKEW_MS = 5 * 60_000;
 
 /** Maximum number of received but unread events. */
 const PENDING_MAX = 1_000;
@@ -159,7 +161,7 @@ function replyOf(message: Msg): ClientReply {
 }
 
 /** The API token is also sent to NATS, unless NATS has credentials of its own, because the two may share a token. */
-function doorOf({ url, natsCreds, token }: ClientOptions): NatsDoor {
+function endpointOf({ url, natsCreds, token }: ClientOptions): NatsEndpoint {
   const address = parseNatsAddress(url);
   const { servers, tls } = address;
   if (natsCreds !== undefined) return { servers, creds: natsCreds, ...(tls === undefined ? {} : { tls }) };
@@ -168,10 +170,10 @@ function doorOf({ url, natsCreds, token }: ClientOptions): NatsDoor {
     : { ...address, token };
 }
 
-function refused({ url, names }: ClientOptions, cause: AuthorizationError): CodedError {
+function authorizationError({ url, names }: ClientOptions, cause: AuthorizationError): CodedError {
   return new CodedError(
     'unauthorized',
-    `NATS at ${withoutSecrets(url)} refuses these credentials (${cause.message}): put them in the address, ` +
+    `NATS at ${redactUrl(url)} refuses these credentials (${cause.message}): put them in the address, ` +
       `nats://user:password@host:4222, or give ${names.natsCreds}. Servers that run their own NATS accept the user client, with ` +
       'the API token as password',
     { cause },
@@ -179,7 +181,7 @@ function refused({ url, names }: ClientOptions, cause: AuthorizationError): Code
 }
 
 function bodyOf(call: ClientCall): string {
-  const row: OperationRow = OPERATIONS[call.operation === 'ready' ? 'health' : call.operation];
+  const row: OperationDefinition = OPERATIONS[call.operation === 'ready' ? 'health' : call.operation];
   if (row.body !== undefined && call.body !== undefined) {
     if (call.query?.['runoncreate'] !== undefined) {
       throw new CodedError(
@@ -198,7 +200,7 @@ function bodyOf(call: ClientCall): string {
   }
   const filter = Object.keys(metadata).length === 0 ? {} : { metadata };
   return writeJson({
-    ...(call.body === undefined ? {} : writtenMembers(call.body)),
+    ...(call.body === undefined ? {} : rawMembers(call.body)),
     ...query,
     ...filter,
     ...(call.name === undefined ? {} : { name: call.name }),
@@ -207,8 +209,8 @@ function bodyOf(call: ClientCall): string {
 }
 
 /** Splits a JSON object into its members, preserving each value's exact text. */
-function writtenMembers(text: string): Readonly<Record<string, JsonOut>> {
-  return Object.fromEntries([...membersOf(text)].map(([name, value]) => [name, new WrittenJson(value)]));
+function rawMembers(text: string): Readonly<Record<string, JsonOut>> {
+  return Object.fromEntries([...membersOf(text)].map(([name, value]) => [name, new RawJson(value)]));
 }
 
 function failure(options: ClientOptions, cause: unknown, elapsedMs: number): CodedError {
@@ -218,20 +220,20 @@ function failure(options: ClientOptions, cause: unknown, elapsedMs: number): Cod
     const { url, cluster, names } = options;
     const where = cluster === undefined ? '' : `, cluster ${cluster}`;
     const advice = cluster === undefined ? '' : ` Set ${names.cluster}`;
-    const text = `no server answers at ${withoutSecrets(url)}${where}: is one running?${advice}`;
+    const text = `no server answers at ${redactUrl(url)}${where}: is one running?${advice}`;
     return new CodedError('no-leader', text, { cause });
   }
   // A permission violation arrives wrapped in a `RequestError`.
   const reason = cause instanceof Error ? cause.cause : undefined;
   if (reason instanceof PermissionViolationError && reason.operation === 'publish') {
-    return notAllowed(options.url, reason);
+    return permissionError(options.url, reason);
   }
   return unanswered(options, cause, elapsedMs);
 }
 
 /** The error for a request that NATS refused to deliver. */
-function notAllowed(url: string, cause: PermissionViolationError): CodedError {
-  const text = `NATS at ${withoutSecrets(url)} does not allow this user to publish to ${cause.subject}: grant that permission`;
+function permissionError(url: string, cause: PermissionViolationError): CodedError {
+  const text = `NATS at ${redactUrl(url)} does not allow this user to publish to ${cause.subject}: grant that permission`;
   return new CodedError('unauthorized', text, { cause });
 }
 
@@ -241,8 +243,8 @@ function isRead(operation: ClientCall['operation']): boolean {
 }
 
 /** Whether the request only starts or stops runs of existing jobs, without changing what they do. */
-function isForRunners({ operation, body = '{}' }: ClientCall): boolean {
-  const { role, fields = {} }: OperationRow = OPERATIONS[operation === 'ready' ? 'health' : operation];
+function isRunnerRequest({ operation, body = '{}' }: ClientCall): boolean {
+  const { role, fields = {} }: OperationDefinition = OPERATIONS[operation === 'ready' ? 'health' : operation];
   return role === 'runner' && [...membersOf(body).keys()].every((name) => fields[name]?.role === undefined);
 }
 
@@ -258,7 +260,7 @@ function once(act: () => void): () => void {
  * Changes need an explicit cluster name; otherwise, while `dev` is down, the only other cluster would be changed by
  * accident. Running existing jobs is allowed, because most clusters have another name and a NATS system to themselves.
  */
-function unnamed({ url, names }: ClientOptions, cluster: string): CodedError {
-  const text = `nothing was done: changes require an explicit cluster name; found ${cluster} at ${withoutSecrets(url)}`;
+function clusterRequiredError({ url, names }: ClientOptions, cluster: string): CodedError {
+  const text = `nothing was done: changes require an explicit cluster name; found ${cluster} at ${redactUrl(url)}`;
   return new CodedError('invalid', `${text}: set ${names.cluster} to ${cluster}`);
 }

@@ -2,12 +2,12 @@
 import type { NatsConnection } from 'nats';
 import { CodedError } from '../base/errors.ts';
 import type { ClientOptions } from './client.ts';
-import { withoutSecrets } from './shown-address.ts';
+import { redactUrl } from './shown-address.ts';
 
 /** Timeout for the first response. The NATS library then waits 300 ms after each one. */
-const ANSWER_MS = 2_000;
+const DISCOVERY_MS = 2_000;
 /** The default cluster, that of `carillon dev`. It is also used if NATS does not permit service discovery. */
-export const STANDARD = 'dev';
+export const DEFAULT_CLUSTER = 'dev';
 
 /**
  * Returns the only cluster that responds, or `dev` if it is one of several. Rejects with the NATS error if there are no
@@ -16,7 +16,7 @@ export const STANDARD = 'dev';
 export async function findCluster(connection: NatsConnection, { url, names, note }: ClientOptions): Promise<string> {
   const found = new Set<string>();
   // Every Carillon server registers as a NATS micro service under this name and lists its subjects.
-  const answers = await connection.requestMany('$SRV.INFO.carillon', '', { strategy: 'stall', maxWait: ANSWER_MS });
+  const answers = await connection.requestMany('$SRV.INFO.carillon', '', { strategy: 'stall', maxWait: DISCOVERY_MS });
   try {
     for await (const answer of answers) {
       const [, cluster] = /"carillon\.([^"]+)\.api\./.exec(answer.string()) ?? [];
@@ -25,13 +25,13 @@ export async function findCluster(connection: NatsConnection, { url, names, note
   } catch (cause) {
     if (cause instanceof Error && cause.name === 'NoRespondersError') throw cause;
   }
-  const [first = STANDARD, ...others] = [...found].sort();
+  const [first = DEFAULT_CLUSTER, ...others] = [...found].sort();
   if (others.length === 0) return first;
   const all = [first, ...others].join(', ');
-  if (found.has(STANDARD)) {
-    note?.(`using cluster ${STANDARD} (found ${all}); set ${names.cluster} to choose another`);
-    return STANDARD;
+  if (found.has(DEFAULT_CLUSTER)) {
+    note?.(`using cluster ${DEFAULT_CLUSTER} (found ${all}); set ${names.cluster} to choose another`);
+    return DEFAULT_CLUSTER;
   }
-  const text = `several clusters answer at ${withoutSecrets(url)}: set ${names.cluster} to one of ${all}`;
+  const text = `several clusters answer at ${redactUrl(url)}: set ${names.cluster} to one of ${all}`;
   throw new CodedError('invalid', text);
 }

@@ -13,13 +13,13 @@ export type SendOnce = (call: ClientCall, timeoutMs: number, requestId: string) 
 
 /** Most runs finish within the first request and need no polling. */
 const FIRST_WAIT_MS = 5_000;
-const LOOK_EVERY_MS = 500;
-const ANSWER_MS = 3_000;
+const POLL_MS = 500;
+const RESPONSE_MS = 3_000;
 /** Tell the user after this long without a status. An election takes less time. */
 const SILENCE_MS = 10_000;
 /** Servers remember request ids for ten minutes; after that, the same id would start another run. */
-const SAME_ID_MS = 5 * 60_000;
-const NEWEST = { consistent: 'true' };
+const REQUEST_ID_REUSE_MS = 5 * 60_000;
+const CONSISTENT_READ = { consistent: 'true' };
 
 /**
  * After `waitMs`, returns the response that identifies the unfinished run. `note` is called once for each period in
@@ -34,51 +34,56 @@ export async function runAndWait(
     silenceMs = SILENCE_MS,
   }: { readonly note?: ((text: string) => void) | undefined; readonly silenceMs?: number } = {},
 ): Promise<ClientReply> {
-  const beganMs = performance.now();
-  const elapsedMs = (): number => performance.now() - beganMs;
+  const startedMs = performance.now();
+  const elapsedMs = (): number => performance.now() - startedMs;
   const requestId = call.requestId ?? randomUUID();
-  const begun = await begin(ask, { ...call, requestId }, waitMs, elapsedMs);
-  const run = runIn(begun);
+  const started = await startRun(ask, { ...call, requestId }, waitMs, elapsedMs);
+  const run = runIn(started);
   const isLater = run?.state === 'delayed' && call.query?.['wait'] !== 'true';
-  if (run === undefined || run.executions !== undefined || isLater) return begun;
-  let heardMs = elapsedMs();
-  let isTold = false;
+  if (run === undefined || run.executions !== undefined || isLater) return started;
+  let lastStatusMs = elapsedMs();
+  let hasNotified = false;
   // An ephemeral job's run is deleted with the job, and older servers report its result only to the request that
   // started it.
-  while (isEphemeral(begun) && elapsedMs() < Math.min(waitMs, SAME_ID_MS)) {
-    const again = await ask(firstQuestion(call, waitMs - elapsedMs()), FIRST_WAIT_MS + ANSWER_MS, requestId).catch(
+  while (isEphemeral(started) && elapsedMs() < Math.min(waitMs, REQUEST_ID_REUSE_MS)) {
+    const again = await ask(withShortWait(call, waitMs - elapsedMs()), FIRST_WAIT_MS + RESPONSE_MS, requestId).catch(
       () => undefined,
     );
     if (again !== undefined && (again.status >= 400 || runIn(again)?.executions !== undefined)) return again;
-    if (again === undefined) await pause(LOOK_EVERY_MS);
+    if (again === undefined) await pause(POLL_MS);
   }
   while (elapsedMs() < waitMs) {
     const askedMs = elapsedMs();
     // The run may be deleted as it finishes, so only a request that is open at that moment is sure to see the result.
     const openMs = Math.ceil(Math.min(waitMs - askedMs, FIRST_WAIT_MS));
     const name = call.name === undefined ? {} : { name: call.name };
-    const look = { ...name, operation: 'run-get', id: run.id, query: { ...NEWEST, wait: `${openMs}ms` } } as const;
+    const poll = {
+      ...name,
+      operation: 'run-get',
+      id: run.id,
+      query: { ...CONSISTENT_READ, wait: `${openMs}ms` },
+    } as const;
     // On failure, the next poll may reach another server.
-    const seen = await ask(look, openMs + ANSWER_MS, randomUUID()).catch(() => undefined);
+    const seen = await ask(poll, openMs + RESPONSE_MS, randomUUID()).catch(() => undefined);
     if (seen?.status === 404) return seen;
     if (seen?.status === 200) {
-      heardMs = elapsedMs();
-      isTold = false;
-    } else if (!isTold && elapsedMs() - heardMs >= silenceMs) {
-      isTold = true;
+      lastStatusMs = elapsedMs();
+      hasNotified = false;
+    } else if (!hasNotified && elapsedMs() - lastStatusMs >= silenceMs) {
+      hasNotified = true;
       note?.(`run ${run.id}: ${reasonOf(seen)}; still waiting, but the run may already have finished`);
     }
     if (seen?.status !== 200 || !isFinished(JSON.parse(seen.text).state as RunState)) {
-      if (elapsedMs() - askedMs < LOOK_EVERY_MS) await pause(LOOK_EVERY_MS);
+      if (elapsedMs() - askedMs < POLL_MS) await pause(POLL_MS);
       continue;
     }
     // Fetch the job's state after the run. An ephemeral job is gone by now, so fall back to the first response.
-    const get = { ...name, operation: 'get', query: NEWEST } as const;
-    const job = await ask(get, ANSWER_MS, randomUUID()).catch(() => undefined);
-    const repeated = (JSON.parse(begun.text) as { readonly repeated?: true }).repeated ? '"repeated":true,' : '';
-    return withRun(begun, job?.status === 200 ? `${job.text.slice(0, -1)},${repeated}` : jobIn(begun), seen);
+    const get = { ...name, operation: 'get', query: CONSISTENT_READ } as const;
+    const job = await ask(get, RESPONSE_MS, randomUUID()).catch(() => undefined);
+    const repeated = (JSON.parse(started.text) as { readonly repeated?: true }).repeated ? '"repeated":true,' : '';
+    return withRun(started, job?.status === 200 ? `${job.text.slice(0, -1)},${repeated}` : jobIn(started), seen);
   }
-  return begun;
+  return started;
 }
 
 function reasonOf(seen: ClientReply | undefined): string {
@@ -87,7 +92,7 @@ function reasonOf(seen: ClientReply | undefined): string {
 }
 
 /** Returns the run request with a short wait. */
-function firstQuestion(call: ClientCall, waitMs: number): ClientCall {
+function withShortWait(call: ClientCall, waitMs: number): ClientCall {
   const seconds = Math.max(1, Math.ceil(Math.min(waitMs, FIRST_WAIT_MS) / 1_000));
   return { ...call, query: { ...call.query, timeout: `${seconds}s` } };
 }
@@ -96,33 +101,33 @@ function isEphemeral({ status, text }: ClientReply): boolean {
   return status < 400 && (JSON.parse(text) as { readonly ephemeral?: unknown }).ephemeral === true;
 }
 
-async function begin(
+async function startRun(
   ask: SendOnce,
   call: ClientCall & { readonly requestId: string },
   waitMs: number,
   elapsedMs: () => number,
 ): Promise<ClientReply> {
-  let silence: Error | undefined;
+  let timeoutError: Error | undefined;
   for (;;) {
     try {
-      return await ask(firstQuestion(call, waitMs), Math.min(waitMs, FIRST_WAIT_MS) + ANSWER_MS, call.requestId);
+      return await ask(withShortWait(call, waitMs), Math.min(waitMs, FIRST_WAIT_MS) + RESPONSE_MS, call.requestId);
     } catch (cause) {
-      const isSilence = cause instanceof Error && cause.name === 'TimeoutError';
-      if (isSilence) silence = cause;
+      const isTimeout = cause instanceof Error && cause.name === 'TimeoutError';
+      if (isTimeout) timeoutError = cause;
       // A request that timed out may have started the run, so report the timeout even if there are no responders now.
-      if (!isSilence || elapsedMs() >= Math.min(waitMs, SAME_ID_MS)) throw silence ?? cause;
+      if (!isTimeout || elapsedMs() >= Math.min(waitMs, REQUEST_ID_REUSE_MS)) throw timeoutError ?? cause;
     }
   }
 }
 
-interface Seen {
+interface RunStatus {
   readonly id: string;
   readonly state?: RunState;
   readonly executions?: unknown;
 }
 
-function runIn({ status, text }: ClientReply): Seen | undefined {
-  return status >= 400 ? undefined : (JSON.parse(text) as { readonly run?: Seen }).run;
+function runIn({ status, text }: ClientReply): RunStatus | undefined {
+  return status >= 400 ? undefined : (JSON.parse(text) as { readonly run?: RunStatus }).run;
 }
 
 /** Returns the response text up to `run`, which is its last member. */
@@ -131,6 +136,6 @@ function jobIn({ text }: ClientReply): string {
 }
 
 /** Builds the response that the server would have sent, as text because parsing rounds numbers above 2^53. */
-function withRun(begun: ClientReply, job: string, seen: ClientReply): ClientReply {
-  return { ...begun, text: `${job}"run":${seen.text}}` };
+function withRun(started: ClientReply, job: string, seen: ClientReply): ClientReply {
+  return { ...started, text: `${job}"run":${seen.text}}` };
 }

@@ -8,12 +8,12 @@ import type { NatsConnection, NatsConnectionImpl } from 'nats';
 import type { NodeTransport } from 'nats/lib/node_transport.js';
 import { CodedError } from '../base/errors.ts';
 
-export class NatsWire {
+export class LazyNatsConnection {
   readonly #dial: () => Promise<NatsConnection>;
   #connection: NatsConnection;
   #dialing: Promise<void> | undefined;
   #users = 0;
-  #isEnded = false;
+  #isClosed = false;
 
   private constructor(dial: () => Promise<NatsConnection>, connection: NatsConnection) {
     this.#dial = dial;
@@ -22,8 +22,8 @@ export class NatsWire {
   }
 
   /** `dial` rejects with a `CodedError`, whose code is `no-leader` if NATS is unreachable. */
-  static async open(dial: () => Promise<NatsConnection>): Promise<NatsWire> {
-    return new NatsWire(dial, await dial());
+  static async open(dial: () => Promise<NatsConnection>): Promise<LazyNatsConnection> {
+    return new LazyNatsConnection(dial, await dial());
   }
 
   get connection(): NatsConnection {
@@ -36,7 +36,7 @@ export class NatsWire {
     socketOf(this.#connection)?.ref();
     return () => {
       this.#users -= 1;
-      this.#rest();
+      this.#releaseIfIdle();
     };
   }
 
@@ -46,16 +46,16 @@ export class NatsWire {
    */
   async untilConnected(timeoutMs: number): Promise<number> {
     const endMs = performance.now() + timeoutMs;
-    while (!isConnected(this.#connection) && !this.#isEnded) {
+    while (!isConnected(this.#connection) && !this.#isClosed) {
       if (performance.now() >= endMs) throw new DOMException('', 'TimeoutError');
       if (this.#connection.isClosed()) await this.#redial();
-      else await pause(LOOK_EVERY_MS);
+      else await pause(POLL_MS);
     }
     return Math.max(1, Math.ceil(endMs - performance.now()));
   }
 
   async close(): Promise<void> {
-    this.#isEnded = true;
+    this.#isClosed = true;
     await this.#dialing?.catch(() => {});
     await this.#connection.close();
   }
@@ -74,23 +74,23 @@ export class NatsWire {
       void this.#watch(this.#connection);
     } catch (error) {
       if (!(error instanceof CodedError) || error.code !== 'no-leader') throw error;
-      await pause(LOOK_EVERY_MS);
+      await pause(POLL_MS);
     }
   }
 
   async #watch(connection: NatsConnection): Promise<void> {
-    this.#rest();
-    for await (const { type } of connection.status()) if (type === 'disconnect') this.#rest();
+    this.#releaseIfIdle();
+    for await (const { type } of connection.status()) if (type === 'disconnect') this.#releaseIfIdle();
   }
 
-  #rest(): void {
+  #releaseIfIdle(): void {
     if (this.#users > 0) return;
     if (isConnected(this.#connection)) socketOf(this.#connection)?.unref();
     else void this.#connection.close().catch(() => {});
   }
 }
 
-const LOOK_EVERY_MS = 50;
+const POLL_MS = 50;
 
 function isConnected(connection: NatsConnection): boolean {
   return (connection as NatsConnectionImpl).protocol.connected;

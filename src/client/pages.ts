@@ -1,16 +1,16 @@
 /** Pagination: fetches a long list page by page and returns it as one list. */
 import { CodedError } from '../base/errors.ts';
 import { endsOfValues } from '../base/text.ts';
-import { type Ask, type ClientCall, type ClientReply, parseItems, parseReply } from './client.ts';
+import { type ClientCall, type ClientReply, parseItems, parseReply, type SendRequest } from './client.ts';
 
 type Document = Readonly<Record<string, unknown>>;
 
-interface Asking {
-  readonly ask: Ask;
+interface Requester {
+  readonly ask: SendRequest;
   warn(text: string): void;
 }
 
-interface Stretch {
+interface ListRange {
   readonly start?: number;
   /** Exclusive. Default: the end of the list. */
   readonly end?: number | undefined;
@@ -25,10 +25,10 @@ const TRIES = 5;
  * Fetches a range of a list that is paginated with `_start` and `_end`. HTTP returns it in one response. NATS rejects
  * responses that are too large, so the page size is halved until they fit.
  */
-export async function askList(
-  { ask, warn }: Asking,
+export async function fetchList(
+  { ask, warn }: Requester,
   call: ClientCall,
-  { start = 0, end = Number.POSITIVE_INFINITY }: Stretch,
+  { start = 0, end = Number.POSITIVE_INFINITY }: ListRange,
 ): Promise<ClientReply> {
   let items: readonly string[] = [];
   let size = end - start;
@@ -37,7 +37,7 @@ export async function askList(
     const overlap = Math.min(items.length, 1);
     const from = start + items.length;
     const until = Math.min(end, from + size);
-    const query = { ...call.query, ...stretchQuery({ start: from - overlap, end: until }) };
+    const query = { ...call.query, ...rangeQuery({ start: from - overlap, end: until }) };
     const reply = await ask({ ...call, query }).catch((error: unknown) => {
       if (!isTooLarge(error) || size <= 1) throw error;
       size = Math.ceil(Math.min(size / 2, PAGE_MAX));
@@ -62,7 +62,7 @@ export function isTooLarge(error: unknown): boolean {
   return error instanceof CodedError && error.code === 'too-large';
 }
 
-function stretchQuery({ start, end }: Required<Stretch>): Readonly<Record<string, string>> {
+function rangeQuery({ start, end }: Required<ListRange>): Readonly<Record<string, string>> {
   const from = start === 0 ? {} : { _start: String(start) };
   return end === undefined || end === Number.POSITIVE_INFINITY ? from : { ...from, _end: String(end) };
 }
@@ -72,7 +72,7 @@ function itemsOf(reply: ClientReply): readonly string[] {
   parseItems(reply);
   const inside = insideOf(reply);
   const ends = endsOfValues(inside);
-  return ends.map((end, place) => inside.slice(ends[place - 1] ?? 0, end).replace(/^[\s,]+/, ''));
+  return ends.map((end, position) => inside.slice(ends[position - 1] ?? 0, end).replace(/^[\s,]+/, ''));
 }
 
 /** Returns the text between the list's brackets. */
@@ -96,18 +96,18 @@ const PAGES_MAX = 25;
 /** Fetches the pages of one list, halving the page size whenever a response is too large for NATS. */
 class Pages {
   sizeMax = PAGE_MAX;
-  readonly #ask: Ask;
+  readonly #ask: SendRequest;
 
-  constructor(ask: Ask) {
+  constructor(ask: SendRequest) {
     this.#ask = ask;
   }
 
   async ask(call: ClientCall, cursor: string | null, wanted: number | string = PAGE_MAX): Promise<ClientReply> {
-    const place = cursor === null ? {} : { cursor };
+    const position = cursor === null ? {} : { cursor };
     for (;;) {
       const limit = Number(wanted) > this.sizeMax ? this.sizeMax : wanted;
       try {
-        return await this.#ask({ ...call, query: { ...call.query, ...place, limit: String(limit) } });
+        return await this.#ask({ ...call, query: { ...call.query, ...position, limit: String(limit) } });
       } catch (error) {
         if (!isTooLarge(error) || Number(limit) <= 1) throw error;
         this.sizeMax = Math.ceil(Number(limit) / 2);
@@ -117,8 +117,8 @@ class Pages {
 }
 
 /** Fetches up to `limit` items of a cursor-paginated list. `text` is the JSON of all pages merged into one response. */
-export async function askPages(
-  { ask }: Pick<Asking, 'ask'>,
+export async function fetchPages(
+  { ask }: Pick<Requester, 'ask'>,
   call: ClientCall,
   limit: number,
 ): Promise<CursorPage & { readonly text: string }> {
@@ -138,7 +138,7 @@ export async function askPages(
 }
 
 /** Iterates over all items of a cursor-paginated list. */
-export async function* everyItem({ ask }: Pick<Asking, 'ask'>, call: ClientCall): AsyncGenerator<Document> {
+export async function* everyItem({ ask }: Pick<Requester, 'ask'>, call: ClientCall): AsyncGenerator<Document> {
   const pages = new Pages(ask);
   for (let cursor: string | null = call.query?.['cursor'] ?? ''; cursor !== null; ) {
     const reply = await pages.ask(call, cursor, call.query?.['limit']);

@@ -1,6 +1,6 @@
 /** Derives each operation's request and response types from the operations table, and serializes requests. */
-import { OPERATIONS, type OperationName, QUERY_EVERYWHERE } from '../api/operation-table.ts';
-import type { MapParam, OperationRow } from '../api/rows/row.ts';
+import { COMMON_QUERY, OPERATIONS, type OperationName } from '../api/operation-table.ts';
+import type { MapParam, OperationDefinition } from '../api/rows/row.ts';
 import { CodedError } from '../base/errors.ts';
 import { nearestName, withNearestName } from '../base/nearest-name.ts';
 import type { ValueOf } from '../base/shape.ts';
@@ -29,7 +29,7 @@ type Scalar = string | number | boolean;
 type Labels = Readonly<Record<string, string>>;
 
 type QueryOf<Name extends OperationName> = (Rows[Name] extends { readonly query: infer Query } ? Query : unknown) &
-  typeof QUERY_EVERYWHERE;
+  typeof COMMON_QUERY;
 
 /** The request body: a job, a list of jobs, or the operation's own fields. */
 export type BodyOf<Name extends OperationName> = Rows[Name] extends { readonly body: infer Body }
@@ -67,28 +67,28 @@ export type FlatCallOf<Name extends OperationName> =
 type Members = Readonly<Record<string, unknown>>;
 
 /** Serializes a request. Throws `invalid` for an unknown member that may have been meant to limit its effect. */
-export function writeCall<Name extends OperationName>(
+export function serializeCall<Name extends OperationName>(
   operation: Name,
   call: CallOf<Name> = {},
   warn: (text: string) => void = () => {},
 ): ClientCall {
-  const { name, id, query, body, ifMatch, requestId, timeoutMs, ...beside }: Parts<Members, unknown> = call;
-  const row: OperationRow | undefined = OPERATIONS[operation];
+  const { name, id, query, body, ifMatch, requestId, timeoutMs, ...topLevel }: Parts<Members, unknown> = call;
+  const row: OperationDefinition | undefined = OPERATIONS[operation];
   if (row === undefined)
     throw new CodedError('invalid', `there is no operation ${withNearestName(operation, Object.keys(OPERATIONS))}`);
-  const places = row.http.flatMap((route) => route.match(/:\w+/g) ?? []);
-  const takesId = places.includes(':id');
-  const takesName = row.body !== undefined || places.some((place) => place !== ':id');
+  const pathParams = row.http.flatMap((route) => route.match(/:\w+/g) ?? []);
+  const takesId = pathParams.includes(':id');
+  const takesName = row.body !== undefined || pathParams.some((pathParam) => pathParam !== ':id');
   const isNamed = (takesName && name !== undefined) || (takesId && id !== undefined);
   // Applications may pass a whole job or run from a response, as in `call('run', job)`.
-  const isWhole = isNamed && 'created_at' in beside;
-  const others: Members = isWhole ? {} : beside;
+  const isResource = isNamed && 'created_at' in topLevel;
+  const others: Members = isResource ? {} : topLevel;
   const given: Members = {
     ...others,
-    ...(takesName || isWhole ? {} : { name }),
-    ...(takesId || isWhole ? {} : { id }),
+    ...(takesName || isResource ? {} : { name }),
+    ...(takesId || isResource ? {} : { id }),
   };
-  const known = { ...row.query, ...QUERY_EVERYWHERE };
+  const known = { ...row.query, ...COMMON_QUERY };
   const names = Object.keys({ ...known, ...row.fields });
   const isUnknown = (member: string): boolean => !names.includes(member);
   const isMisspelt = (member: string): boolean => isUnknown(member) && nearestName(member, names) !== undefined;
@@ -103,7 +103,7 @@ export function writeCall<Name extends OperationName>(
     throw new CodedError('invalid', `${operation}: unknown members: ${text}; known: ${names.join(', ')}`);
   if (unknown.length > 0) warn(`${operation}: unknown members were ignored: ${text}`);
   const fields = pick(others, row.fields);
-  const whole = Object.keys(fields).length === 0 ? body : { ...fields, ...(body as object | undefined) };
+  const fullBody = Object.keys(fields).length === 0 ? body : { ...fields, ...(body as object | undefined) };
   return {
     ...(name === undefined ? {} : { name }),
     ...(id === undefined ? {} : { id }),
@@ -112,7 +112,7 @@ export function writeCall<Name extends OperationName>(
     ...(timeoutMs === undefined ? {} : { timeoutMs }),
     operation,
     query: writeQuery({ ...pick(others, known), ...query }),
-    ...(whole === undefined ? {} : { body: JSON.stringify(whole) }),
+    ...(fullBody === undefined ? {} : { body: JSON.stringify(fullBody) }),
   };
 }
 

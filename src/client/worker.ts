@@ -11,15 +11,15 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { format } from 'node:util';
 import type { WrittenWorkerAnswer, WrittenWorkerCall } from '../api/rows/workers.ts';
 import { CodedError, messageOf, stackOf } from '../base/errors.ts';
-import { setLast } from '../base/set-last.ts';
+import { lruSet } from '../base/set-last.ts';
 import { AttemptFailure, type FailOptions, failWork } from '../executors/attempt-failure.ts';
 import { keepResult, NO_RESULT } from '../executors/result-limits.ts';
 import { REASON_CHARACTERS_MAX } from '../jobs/execution.ts';
 import { progressOf, type WorkProgress } from '../jobs/work-progress.ts';
-import { isOfOneRequest } from './client.ts';
+import { isRequestError } from './client.ts';
 
 type Task = WrittenWorkerAnswer['start'][number];
-type Said = NonNullable<WrittenWorkerCall['runs']>[number];
+type RunReport = NonNullable<WrittenWorkerCall['runs']>[number];
 
 /** The second argument of a worker's handler. */
 export interface WorkContext extends Omit<Task, 'input' | 'again' | 'timeout_ms'> {
@@ -59,14 +59,14 @@ interface Run {
   /** Null if there is no unreported progress. */
   progress: WorkProgress | null;
   /** Null while the attempt is running. */
-  end: Partial<Said> | null;
+  end: Partial<RunReport> | null;
 }
 
-const AGAIN_MS = 500;
-const TOGETHER_MS = 500;
-const ANSWER_MS = 15_000;
+const RETRY_MS = 500;
+const BATCH_MS = 500;
+const REQUEST_TIMEOUT_MS = 15_000;
 /** Shorter request timeout while a leased attempt is running, to leave time to try another server. */
-const ANSWER_MS_ANXIOUS = 3_500;
+const LEASED_REQUEST_TIMEOUT_MS = 3_500;
 /** Started attempts to remember for deduplication. A response delayed by this many attempts has expired. */
 const KNOWN_MAX = 10_000;
 /** JSON size limits per request, because servers reject bodies over 1 MiB. The rest is sent in later requests. */
@@ -83,14 +83,14 @@ export class Worker {
   readonly #self: Pick<WrittenWorkerCall, 'worker' | 'jobs' | 'name' | 'slots' | 'tags'>;
   readonly #runs = new Map<string, Run>();
   /** Attempts that this worker has started. */
-  readonly #known = new Map<string, true>();
+  readonly #started = new Map<string, true>();
   #place: string | null = null;
   #isLeaving = false;
-  #telling: Promise<void> | null = null;
-  #hasNews = false;
+  #reporting: Promise<void> | null = null;
+  #hasUpdates = false;
   /** Timer that sends buffered output and progress. */
-  #later: NodeJS.Timeout | undefined;
-  #silence: NodeJS.Timeout | undefined;
+  #batchTimer: NodeJS.Timeout | undefined;
+  #leaseTimer: NodeJS.Timeout | undefined;
   /** Resolves after `close`; rejects if a server permanently rejects the worker. */
   readonly ended: Promise<void>;
 
@@ -98,88 +98,88 @@ export class Worker {
     this.#port = port;
     this.#work = work;
     this.#self = { worker: randomBytes(16).toString('hex'), jobs: [job], name, slots, tags };
-    this.ended = this.#listen();
+    this.ended = this.#poll();
   }
 
   /** Stops accepting attempts, and waits until the running ones have finished and their results are acknowledged. */
   close(): Promise<void> {
     if (!this.#isLeaving) {
       this.#isLeaving = true;
-      this.#tellSoon();
+      this.#reportSoon();
     }
     return this.ended;
   }
 
-  async #listen(): Promise<void> {
+  async #poll(): Promise<void> {
     try {
       while (!this.#isLeaving || this.#runs.size > 0) {
-        if ([...this.#runs.values()].some(hasNews)) this.#tellSoon();
-        await this.#say('10s', []);
+        if ([...this.#runs.values()].some(hasUpdate)) this.#reportSoon();
+        await this.#send('10s', []);
       }
-      await this.#telling;
+      await this.#reporting;
       // Tell the server that the worker has left, so that it need not wait for a timeout.
-      await this.#say('0s', []);
+      await this.#send('0s', []);
     } finally {
       this.#isLeaving = true;
-      clearTimeout(this.#silence);
-      clearTimeout(this.#later);
+      clearTimeout(this.#leaseTimer);
+      clearTimeout(this.#batchTimer);
       for (const { abort } of this.#runs.values()) abort.abort();
     }
   }
 
-  #tellSoon(): void {
-    this.#hasNews = true;
-    this.#telling ??= this.#tell();
+  #reportSoon(): void {
+    this.#hasUpdates = true;
+    this.#reporting ??= this.#report();
   }
 
   /** Schedules a report after a short delay, so that output lines are batched. */
-  #tellLater({ execution }: Run): void {
-    if (this.#runs.has(execution)) this.#later ??= setTimeout(() => this.#tellSoon(), TOGETHER_MS);
+  #reportLater({ execution }: Run): void {
+    if (this.#runs.has(execution)) this.#batchTimer ??= setTimeout(() => this.#reportSoon(), BATCH_MS);
   }
 
   /** Sends pending updates. Errors are ignored here, because the polling loop gets them too. */
-  async #tell(): Promise<void> {
-    while (this.#hasNews) {
-      this.#hasNews = false;
-      clearTimeout(this.#later);
-      this.#later = undefined;
-      const room = { outputBytes: OUTPUT_BYTES_MAX, endBytes: END_BYTES_MAX };
+  async #report(): Promise<void> {
+    while (this.#hasUpdates) {
+      this.#hasUpdates = false;
+      clearTimeout(this.#batchTimer);
+      this.#batchTimer = undefined;
+      const budget = { outputBytes: OUTPUT_BYTES_MAX, endBytes: END_BYTES_MAX };
       const runs = [...this.#runs.values()];
-      const news = runs.map((run) => takeNews(run, room));
+      const updates = runs.map((run) => takeUpdate(run, budget));
       // Whether some output or result did not fit into this request.
-      const isCut = runs.some(
-        ({ output, end }, place) => output !== '' || (end !== null && news[place]?.said.ended !== true),
+      const isTruncated = runs.some(
+        ({ output, end }, place) => output !== '' || (end !== null && updates[place]?.said.ended !== true),
       );
-      const isEnd = news.some(({ said }) => said.ended === true);
-      await this.#say(isEnd && !isCut ? '2s' : '0s', news).catch(() => {});
-      this.#hasNews ||= isCut;
+      const isEnd = updates.some(({ said }) => said.ended === true);
+      await this.#send(isEnd && !isTruncated ? '2s' : '0s', updates).catch(() => {});
+      this.#hasUpdates ||= isTruncated;
     }
-    this.#telling = null;
+    this.#reporting = null;
   }
 
   /** Sends one request. Attempts without an update are listed by id only. */
-  async #say(wait: string, news: readonly News[]): Promise<void> {
+  async #send(wait: string, updates: readonly RunUpdate[]): Promise<void> {
     const sentMs = performance.now();
-    const told = new Map(news.map(({ said }) => [said.execution, said]));
-    const runs = [...this.#runs.keys()].map((execution) => told.get(execution) ?? { execution });
+    const reports = new Map(updates.map(({ said }) => [said.execution, said]));
+    const runs = [...this.#runs.keys()].map((execution) => reports.get(execution) ?? { execution });
     const state = { place: this.#place, runs, leaving: this.#isLeaving };
-    const isAnxious = [...this.#runs.values()].some(({ isAgain }) => isAgain);
+    const hasLeasedRun = [...this.#runs.values()].some(({ isAgain }) => isAgain);
     try {
       const answer = await this.#port.call(
         { ...this.#self, ...state, wait },
-        isAnxious ? ANSWER_MS_ANXIOUS : ANSWER_MS,
+        hasLeasedRun ? LEASED_REQUEST_TIMEOUT_MS : REQUEST_TIMEOUT_MS,
       );
-      this.#hear(answer, sentMs + answer.valid_ms);
+      this.#handleResponse(answer, sentMs + answer.valid_ms);
     } catch (error) {
-      for (const { undo } of news) undo();
-      if (!(error instanceof CodedError) || isOfOneRequest(error) || error.code === 'unauthorized') throw error;
+      for (const { undo } of updates) undo();
+      if (!(error instanceof CodedError) || isRequestError(error) || error.code === 'unauthorized') throw error;
       this.#port.note(`worker request failed, retrying: ${error.message}`);
-      await pause(AGAIN_MS);
-      if (news.length > 0) this.#hasNews = true;
+      await pause(RETRY_MS);
+      if (updates.length > 0) this.#hasUpdates = true;
     }
   }
 
-  #hear({ place, start, stop, done }: WrittenWorkerAnswer, validUntilMs: number): void {
+  #handleResponse({ place, start, stop, done }: WrittenWorkerAnswer, validUntilMs: number): void {
     this.#place = place;
     for (const execution of done) this.#runs.delete(execution);
     for (const execution of stop) {
@@ -189,20 +189,20 @@ export class Worker {
     }
     const leftMs = validUntilMs - performance.now();
     if (leftMs <= 0) return;
-    clearTimeout(this.#silence);
-    this.#silence = setTimeout(() => this.#endAgain(), leftMs).unref();
-    for (const task of start) if (!this.#known.has(task.execution)) void this.#begin(task);
+    clearTimeout(this.#leaseTimer);
+    this.#leaseTimer = setTimeout(() => this.#abortLeased(), leftMs).unref();
+    for (const task of start) if (!this.#started.has(task.execution)) void this.#start(task);
   }
 
   /** Aborts the attempts that will be retried elsewhere, now that the worker's lease has expired. */
-  #endAgain(): void {
+  #abortLeased(): void {
     for (const { abort, isAgain } of this.#runs.values()) if (isAgain) abort.abort();
   }
 
-  async #begin(task: Task): Promise<void> {
+  async #start(task: Task): Promise<void> {
     const { input, again, timeout_ms: timeoutMs, ...facts } = task;
     const { execution } = task;
-    setLast(this.#known, execution, true, KNOWN_MAX);
+    lruSet(this.#started, execution, true, KNOWN_MAX);
     const abort = new AbortController();
     const run: Run = { execution, abort, isAgain: again, output: '', progress: null, end: null };
     this.#runs.set(execution, run);
@@ -211,11 +211,11 @@ export class Worker {
       signal: abort.signal,
       log: (...values) => {
         print(run, `${format(...values)}\n`);
-        this.#tellLater(run);
+        this.#reportLater(run);
       },
       progress: (percent, text) => {
         run.progress = progressOf(percent, text);
-        this.#tellLater(run);
+        this.#reportLater(run);
       },
       fail: failWork,
     };
@@ -227,7 +227,7 @@ export class Worker {
     } catch (error) {
       run.end = failureOf(error, run);
     }
-    this.#tellSoon();
+    this.#reportSoon();
   }
 }
 
@@ -237,7 +237,7 @@ function print(run: Run, text: string): void {
   if (run.output.length > 2 * OUTPUT_CHARACTERS_MAX) run.output = run.output.slice(-OUTPUT_CHARACTERS_MAX);
 }
 
-function failureOf(error: unknown, run: Run): Partial<Said> {
+function failureOf(error: unknown, run: Run): Partial<RunReport> {
   if (error instanceof AttemptFailure) {
     const { reason, retryInMs } = error;
     return {
@@ -249,25 +249,25 @@ function failureOf(error: unknown, run: Run): Partial<Said> {
   return { error: messageOf(error).slice(0, REASON_CHARACTERS_MAX) || 'error' };
 }
 
-interface News {
-  readonly said: Said;
+interface RunUpdate {
+  readonly said: RunReport;
   /** Puts the update back after a failed request. */
   readonly undo: () => void;
 }
 
-function hasNews({ output, progress, end }: Run): boolean {
+function hasUpdate({ output, progress, end }: Run): boolean {
   return output !== '' || progress !== null || end !== null;
 }
 
 /** Takes as much of an attempt's pending update as fits. The result is included only once all output has been taken. */
-function takeNews(run: Run, room: { outputBytes: number; endBytes: number }): News {
+function takeUpdate(run: Run, budget: { outputBytes: number; endBytes: number }): RunUpdate {
   const { execution, progress, end } = run;
-  const output = run.output.slice(0, Math.max(0, Math.floor(room.outputBytes / CHARACTER_BYTES_MAX)));
+  const output = run.output.slice(0, Math.max(0, Math.floor(budget.outputBytes / CHARACTER_BYTES_MAX)));
   run.output = run.output.slice(output.length);
   run.progress = null;
-  room.outputBytes -= bytesOf(output);
-  const hasEnded = end !== null && run.output === '' && bytesOf(end) <= room.endBytes;
-  if (hasEnded) room.endBytes -= bytesOf(end);
+  budget.outputBytes -= bytesOf(output);
+  const hasEnded = end !== null && run.output === '' && bytesOf(end) <= budget.endBytes;
+  if (hasEnded) budget.endBytes -= bytesOf(end);
   return {
     said: {
       execution,

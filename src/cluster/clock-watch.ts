@@ -8,13 +8,13 @@ import type { Clock } from '../base/time.ts';
 import type { Peer } from './presence-peers.ts';
 
 /** Largest skew that is tolerated. The leader uses the same threshold. */
-const AGREE_MS = 10_000;
-const LOOK_MS = 5_000;
+const SKEW_MS_MAX = 10_000;
+const CHECK_MS = 5_000;
 /** Require three checks in a row: after a stall, queued announcements look skewed. */
-const LOOKS = 3;
+const CHECKS_IN_A_ROW = 3;
 const LINES_PER_MINUTE = 1;
 
-interface ClockWatchOptions {
+interface ClockSkewOptions {
   /** The other servers, each with its latest announcement. */
   readonly servers: () => readonly Peer[];
   readonly clock: Clock;
@@ -22,16 +22,16 @@ interface ClockWatchOptions {
 }
 
 /** Returns a function that stops the checks. */
-export function watchClock({ servers, clock, log }: ClockWatchOptions): () => void {
-  const lines = rateLimited(log, clock, LINES_PER_MINUTE);
-  let wrongLooks = 0;
-  const look = (): void => {
-    const fault = clockFault(servers(), clock.now() - clock.monotonic());
-    wrongLooks = fault === undefined ? 0 : wrongLooks + 1;
-    if (fault !== undefined && wrongLooks >= LOOKS) lines.warn(fault);
-    timer = clock.after(LOOK_MS, look, LOOK_MS / 10);
+export function watchClockSkew({ servers, clock, log }: ClockSkewOptions): () => void {
+  const limitedLog = rateLimited(log, clock, LINES_PER_MINUTE);
+  let skewedChecks = 0;
+  const check = (): void => {
+    const warning = describeSkew(servers(), clock.now() - clock.monotonic());
+    skewedChecks = warning === undefined ? 0 : skewedChecks + 1;
+    if (warning !== undefined && skewedChecks >= CHECKS_IN_A_ROW) limitedLog.warn(warning);
+    timer = clock.after(CHECK_MS, check, CHECK_MS / 10);
   };
-  let timer = clock.after(LOOK_MS, look, LOOK_MS / 10);
+  let timer = clock.after(CHECK_MS, check, CHECK_MS / 10);
   return () => timer.cancel();
 }
 
@@ -39,15 +39,15 @@ export function watchClock({ servers, clock, log }: ClockWatchOptions): () => vo
  * Returns a warning, or undefined if at least half of the servers agree with this machine. `offsetMs` is the local wall
  * clock minus the local monotonic clock.
  */
-function clockFault(servers: readonly Peer[], offsetMs: number): string | undefined {
+function describeSkew(servers: readonly Peer[], offsetMs: number): string | undefined {
   const heard = servers.flatMap(({ here: { name, wallMs }, heardMs }) =>
     wallMs === undefined ? [] : [{ name, aheadMs: offsetMs - (wallMs - heardMs) }],
   );
-  const others = heard.filter(({ aheadMs }) => Math.abs(aheadMs) > AGREE_MS);
+  const others = heard.filter(({ aheadMs }) => Math.abs(aheadMs) > SKEW_MS_MAX);
   const [first] = others;
   if (first === undefined || 2 * others.length <= heard.length) return undefined;
   const side = first.aheadMs > 0 ? 'ahead of' : 'behind';
   const names = others.map(({ name }) => name).join(' and ');
-  const whose = heard.length === 1 ? 'one of the two is wrong' : 'check the time service of this machine';
-  return `the clock of this machine is ${Math.round(Math.abs(first.aheadMs) / 1_000)} s ${side} that of ${names}: ${whose}`;
+  const advice = heard.length === 1 ? 'one of the two is wrong' : 'check the time service of this machine';
+  return `the clock of this machine is ${Math.round(Math.abs(first.aheadMs) / 1_000)} s ${side} that of ${names}: ${advice}`;
 }

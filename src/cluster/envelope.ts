@@ -52,7 +52,7 @@ export interface Addressee {
  * `replay`: a valid frame that is a duplicate or far too late. `ReplayGuard` detects replays; `decodeEnvelope` does
  * not.
  */
-export const ENVELOPE_REFUSALS = [
+export const ENVELOPE_REJECTIONS = [
   'short',
   'version',
   'crc',
@@ -63,14 +63,14 @@ export const ENVELOPE_REFUSALS = [
   'boot',
   'replay',
 ] as const;
-export type EnvelopeRefusal = (typeof ENVELOPE_REFUSALS)[number];
+export type EnvelopeRejection = (typeof ENVELOPE_REJECTIONS)[number];
 
 export type Decoded =
   | { readonly type: 'envelope'; readonly envelope: Envelope }
-  | { readonly type: 'refused'; readonly reason: EnvelopeRefusal };
+  | { readonly type: 'refused'; readonly reason: EnvelopeRejection };
 
 /** The null ID. Node and cluster IDs are 16 bytes, written as 32 lower-case hex characters. */
-export const NOBODY = '0'.repeat(32);
+export const NULL_ID = '0'.repeat(32);
 
 /** Size of the header and trailer. */
 export const ENVELOPE_BYTES = 68 + 20;
@@ -117,12 +117,13 @@ export function decodeEnvelope(bytes: Uint8Array, on: Channel, addressee: Addres
   const cluster = idIn(ids, CLUSTER_AT);
   if (cluster !== addressee.cluster) return refused('cluster');
   const { key, otherKey } = addressee;
-  const isBy = (one: Uint8Array): boolean => timingSafeEqual(frame.subarray(macAt, crcAt), macOf(frame, macAt, one));
-  if (!isBy(key) && !(otherKey !== undefined && isBy(otherKey))) return refused('mac');
+  const isSignedWith = (candidate: Uint8Array): boolean =>
+    timingSafeEqual(frame.subarray(macAt, crcAt), macOf(frame, macAt, candidate));
+  if (!isSignedWith(key) && !(otherKey !== undefined && isSignedWith(otherKey))) return refused('mac');
   if (channel !== on) return refused('channel');
   const to = idIn(ids, TO_AT);
   const toBoot = frame.readUInt32BE(TO_AT + ID_BYTES);
-  if (to !== NOBODY && to !== addressee.nodeId) return refused('addressee');
+  if (to !== NULL_ID && to !== addressee.nodeId) return refused('addressee');
   if (toBoot !== 0 && toBoot !== addressee.boot) return refused('boot');
   const envelope: Envelope = {
     channel,
@@ -172,6 +173,6 @@ function idIn(ids: string, at: number): string {
   return ids.slice(start, start + 2 * ID_BYTES);
 }
 
-function refused(reason: EnvelopeRefusal): Decoded {
+function refused(reason: EnvelopeRejection): Decoded {
   return { type: 'refused', reason };
 }

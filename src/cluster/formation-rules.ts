@@ -16,10 +16,10 @@
  */
 import type { GenesisPromise } from './identity.ts';
 import type { Peer } from './presence-peers.ts';
-import { describeNode, type Refusal } from './presence-rules.ts';
+import { describeNode, type StartRejection } from './presence-rules.ts';
 
 /** The result of contacting the configured join addresses. */
-export interface Meeting {
+export interface JoinProbe {
   /** The configured addresses, as `host:port`. */
   readonly addresses: readonly string[];
   /** The servers that answered there, including this one if its own address is listed. */
@@ -36,7 +36,7 @@ export interface FormationView {
   /** Null if this server does not bootstrap a cluster, and waits to be added to one. */
   readonly expect: number | null;
   /** Absent if no join addresses are configured. */
-  readonly meeting?: Meeting;
+  readonly meeting?: JoinProbe;
   /** The data directory, for use in messages. */
   readonly directory: string;
   /** Peers heard within `RECENT_PEER_MS`. */
@@ -55,11 +55,11 @@ export type Decision =
   | { readonly type: 'promise'; readonly promise: GenesisPromise }
   /** Joins an existing cluster or, on the proposer, founds it. */
   | { readonly type: 'join'; readonly clusterUuid: string; readonly voters: readonly string[] }
-  | { readonly type: 'refuse'; readonly refusal: Refusal }
+  | { readonly type: 'refuse'; readonly refusal: StartRejection }
   | { readonly type: 'wait'; readonly message: string; readonly needsHelp: boolean };
 
 /** Four announcement intervals during bootstrap. */
-export const HEARD_MS = 1_000;
+export const RECENT_PEER_MS = 1_000;
 export const SETTLE_MS = 500;
 /** A lone server waits this long, so that servers that know it from an earlier cluster can find it. */
 const ALONE_MS = 3_000;
@@ -68,7 +68,7 @@ const MISSING_MS = 10_000;
 
 export function decideServer(view: FormationView): Decision {
   const { promise, nodeId } = view;
-  const existing = meetCluster(view) ?? awaitMember(view);
+  const existing = joinExistingCluster(view) ?? awaitMember(view);
   if (existing !== undefined) return existing;
   const offered = bestOffer(view);
   if (offered !== undefined) return { type: 'promise', promise: offered };
@@ -95,7 +95,7 @@ export function decideAgent(
     return wait(`waiting for the servers of cluster ${clusterName}; found so far: ${heard}${advice}`);
   }
   if (second === undefined) return { type: 'join', clusterUuid: first.clusterUuid, voters: first.voters };
-  return help(
+  return waitForOperator(
     `two clusters are called ${clusterName}: server ${describePeer(first.peer)} belongs to one, server ` +
       `${describePeer(second.peer)} to the other; stop one of them`,
   );
@@ -109,7 +109,7 @@ const NO_SERVERS =
  * Returns the other servers that want to found a cluster, by ascending ID, including those that may still be rejected.
  * A server that has promised is included whatever its current settings are.
  */
-export function freshServers(peers: readonly Peer[]): Peer[] {
+export function bootstrappingServers(peers: readonly Peer[]): Peer[] {
   return peers
     .filter(({ here }) => here.isServer && here.clusterUuid === null && (here.expect !== null || here.promise !== null))
     .sort((left, right) => (left.nodeId < right.nodeId ? -1 : 1));
@@ -131,7 +131,7 @@ function clustersAmong(peers: readonly Peer[]): Cluster[] {
   });
 }
 
-function meetCluster(view: FormationView): Decision | undefined {
+function joinExistingCluster(view: FormationView): Decision | undefined {
   const { nodeId, promise, peers } = view;
   const clusters = clustersAmong(peers);
   const own = clusters.find(({ voters, peer }) => voters.includes(nodeId) || peer.here.learners.includes(nodeId));
@@ -146,8 +146,8 @@ function meetCluster(view: FormationView): Decision | undefined {
   clusters.sort((left, right) => right.peer.here.membershipIndex - left.peer.here.membershipIndex);
   const foreign = clusters.find(({ peer }) => peer.isProven) ?? clusters[0];
   if (foreign === undefined) return undefined;
-  if (foreign.peer.isProven && promise !== null) return { type: 'refuse', refusal: boundElsewhere(view, foreign) };
-  if (foreign.peer.isProven) return help(waitsToBeAdded(view, foreign));
+  if (foreign.peer.isProven && promise !== null) return { type: 'refuse', refusal: promisedElsewhere(view, foreign) };
+  if (foreign.peer.isProven) return waitForOperator(waitsToBeAdded(view, foreign));
   return wait(`found server ${describePeer(foreign.peer)} of cluster ${view.clusterName}; waiting for its reply`);
 }
 
@@ -158,7 +158,7 @@ function awaitMember({ peers, clusterName }: FormationView): Decision | undefine
 }
 
 /** A promise is binding: its proposer may still found that cluster and rely on this server. */
-function boundElsewhere({ directory, clusterName, promise }: FormationView, cluster: Cluster): Refusal {
+function promisedElsewhere({ directory, clusterName, promise }: FormationView, cluster: Cluster): StartRejection {
   const what =
     promise?.clusterUuid === cluster.clusterUuid
       ? `${directory} belongs to a founding server that was removed before it joined`
@@ -192,8 +192,8 @@ function namesOf({ clusterUuid, voters, peer }: Cluster, peers: readonly Peer[] 
   const members = peers.filter(({ here }) => here.clusterUuid === clusterUuid);
   return voters.map((nodeId) => {
     const heard = peers.find((other) => other.nodeId === nodeId);
-    const told = members.map(({ here }) => here.voterNames[here.voters?.indexOf(nodeId) ?? -1] ?? '');
-    return heard?.here.name ?? told.find((name) => name !== '');
+    const announced = members.map(({ here }) => here.voterNames[here.voters?.indexOf(nodeId) ?? -1] ?? '');
+    return heard?.here.name ?? announced.find((name) => name !== '');
   });
 }
 
@@ -206,7 +206,7 @@ function describeServers({ voters }: Cluster, names: readonly (string | undefine
 
 /** Returns the proposal that this server must now promise to, if any. */
 function bestOffer({ nodeId, expect, promise, peers, lastOf }: FormationView): GenesisPromise | undefined {
-  const offers = freshServers(peers).flatMap(({ nodeId: proposer, here }) => {
+  const offers = bootstrappingServers(peers).flatMap(({ nodeId: proposer, here }) => {
     const offer = here.promise;
     if (here.stage !== 'forming' || offer === null || offer.proposer !== proposer) return [];
     return offer.voters.length === expect && offer.voters.includes(nodeId) ? [offer] : [];
@@ -220,14 +220,14 @@ function bestOffer({ nodeId, expect, promise, peers, lastOf }: FormationView): G
 
   function hasGivenUp(proposer: string): boolean {
     if (proposer === nodeId) return true;
-    const its = lastOf(proposer)?.here.promise ?? null;
-    return its !== null && its.proposer !== proposer;
+    const theirPromise = lastOf(proposer)?.here.promise ?? null;
+    return theirPromise !== null && theirPromise.proposer !== proposer;
   }
 }
 
 function leadProposal(view: FormationView, promise: GenesisPromise): Decision {
   const { clusterUuid, voters } = promise;
-  const fresh = freshServers(view.peers);
+  const fresh = bootstrappingServers(view.peers);
   const missing = voters.filter((voter) => {
     if (voter === view.nodeId) return false;
     return fresh.find(({ nodeId }) => nodeId === voter)?.here.promise?.clusterUuid !== clusterUuid;
@@ -235,12 +235,12 @@ function leadProposal(view: FormationView, promise: GenesisPromise): Decision {
   if (missing.length === 0) return { type: 'join', clusterUuid, voters };
   const again = considerProposing(view);
   if (again.type === 'wait')
-    return again.needsHelp ? again : wait(`proposed a cluster; waiting for ${nameAll(missing)}`);
+    return again.needsHelp ? again : wait(`proposed a cluster; waiting for ${describeAll(missing)}`);
   // If the voters are unchanged, keep the proposal and wait.
   const isSame = again.type === 'propose' && again.voters.join() === voters.join();
-  return isSame ? wait(`proposed a cluster; waiting for ${nameAll(missing)} to accept`) : again;
+  return isSame ? wait(`proposed a cluster; waiting for ${describeAll(missing)} to accept`) : again;
 
-  function nameAll(nodeIds: readonly string[]): string {
+  function describeAll(nodeIds: readonly string[]): string {
     return nodeIds.map((nodeId) => describeId(view, nodeId)).join(', ');
   }
 }
@@ -251,7 +251,7 @@ function awaitProposer(view: FormationView, { proposer }: GenesisPromise): Decis
   const silentMs = nowMs - Math.max(sinceMs, last?.heardMs ?? 0);
   const who = `server ${describeId(view, proposer)}`;
   if (silentMs >= MISSING_MS) {
-    return help(
+    return waitForOperator(
       `${who}, whose cluster proposal this server accepted, has been unreachable for ${Math.round(silentMs / 1_000)} s: ` +
         `start it. If its disk is lost, empty ${directory} (no cluster has used it) and restart this server`,
     );
@@ -263,32 +263,34 @@ function considerProposing(view: FormationView): Decision {
   const { nodeId, name, clusterName, expect, peers, settledMs, meeting } = view;
   if (expect === null)
     return wait(`waiting to be added to cluster ${clusterName}; to form a new cluster, start with --bootstrap-expect`);
-  const others = freshServers(peers);
+  const others = bootstrappingServers(peers);
   const count = others.length + 1;
   const names = [name, ...others.map(({ here }) => here.name)].sort().join(', ');
   const differing = others.filter(({ here }) => here.expect !== expect);
   if (differing.length > 0) {
     const theirs = differing.map(({ here }) => `${here.name} has ${here.expect ?? 'none'}`).join(', ');
-    return help(`--bootstrap-expect differs: ${name} has ${expect}, ${theirs}; start all servers with the same value`);
+    return waitForOperator(
+      `--bootstrap-expect differs: ${name} has ${expect}, ${theirs}; start all servers with the same value`,
+    );
   }
   if (count > expect) {
     const wants = `but --bootstrap-expect is ${expect}: stop ${count - expect} of them or start all with ${count}`;
-    return help(`found ${countOf(count)} (${names}), ${wants}`);
+    return waitForOperator(`found ${countOf(count)} (${names}), ${wants}`);
   }
   const trouble = meeting?.trouble ?? '';
   if (count < expect) {
     const message = `waiting to form cluster ${clusterName}: found ${count} of ${expect} servers (${names})`;
-    return trouble === '' ? wait(message) : help(`${message}; ${trouble}`);
+    return trouble === '' ? wait(message) : waitForOperator(`${message}; ${trouble}`);
   }
   if (meeting !== undefined && ![name, ...others.map(({ here }) => here.name)].some((one) => meeting.names.has(one))) {
     const where = `a server at ${meeting.addresses.join(' or ')}, which is required to form the cluster`;
-    return help(`waiting for ${where}${trouble === '' ? '' : `; ${trouble}`}`);
+    return waitForOperator(`waiting for ${where}${trouble === '' ? '' : `; ${trouble}`}`);
   }
   const voters = [nodeId, ...others.map((peer) => peer.nodeId)].sort();
   const bound = others.find(({ here }) => here.promise !== null && !voters.includes(here.promise.proposer));
   if (bound?.here.promise) {
     const to = describeId(view, bound.here.promise.proposer);
-    return help(
+    return waitForOperator(
       `server ${describePeer(bound)} accepted the cluster proposal of ${to}, which is unreachable: ` +
         `start that server or, if its disk is lost, empty the directory of ${bound.here.name}`,
     );
@@ -309,7 +311,7 @@ function wait(message: string): Decision & { readonly type: 'wait' } {
   return { type: 'wait', message, needsHelp: false };
 }
 
-function help(message: string): Decision & { readonly type: 'wait' } {
+function waitForOperator(message: string): Decision & { readonly type: 'wait' } {
   return { type: 'wait', message, needsHelp: true };
 }
 

@@ -11,19 +11,19 @@ import { CodedError, unreachable } from '../base/errors.ts';
 import type { Log } from '../base/telemetry.ts';
 import { type Clock, pauseOn } from '../base/time.ts';
 import {
+  bootstrappingServers,
   type Decision,
   decideAgent,
   decideServer,
   type FormationView,
-  freshServers,
-  HEARD_MS,
-  type Meeting,
+  type JoinProbe,
+  RECENT_PEER_MS,
 } from './formation-rules.ts';
-import type { Hall } from './hall.ts';
-import { openHeardBoots } from './heard-boots.ts';
-import { FORMER_MAX, type Identity, type IdentityFiles, joinCluster, keepPromise, saveIdentity } from './identity.ts';
+import type { Discovery } from './hall.ts';
+import { openBootHistory } from './heard-boots.ts';
+import { FORMER_MAX, type Identity, type IdentityFiles, joinCluster, saveIdentity, savePromise } from './identity.ts';
 import { Presence } from './presence.ts';
-import { judgeStart } from './presence-rules.ts';
+import { checkStart } from './presence-rules.ts';
 import { isSuccessor } from './successor.ts';
 
 export interface Formation {
@@ -34,7 +34,7 @@ export interface Formation {
 
 export interface FormationOptions {
   /** Used only by this boot of this node. The caller closes it. */
-  readonly discovery: Hall;
+  readonly discovery: Discovery;
   /** Freshly opened, so its boot counter is new. */
   readonly identity: Identity;
   readonly files: IdentityFiles;
@@ -50,7 +50,7 @@ export interface FormationOptions {
   /** See `Announcement`. */
   readonly natsPeer?: string;
   /** Returns the current result; see `FormationView`. */
-  readonly meeting?: () => Meeting;
+  readonly meeting?: () => JoinProbe;
   readonly clock: Clock;
   readonly log: Log;
   /** Returns a new random ID of 32 hex characters. */
@@ -78,12 +78,12 @@ export interface Formed {
 export async function formOrJoin(options: FormationOptions): Promise<Formed> {
   const { isServer, files } = options;
   const onMustStop = once(options.onMustStop);
-  const remembered = isServer ? { heardBoots: await openHeardBoots(files, onMustStop) } : {};
+  const remembered = isServer ? { heardBoots: await openBootHistory(files, onMustStop) } : {};
   const presence = new Presence({ ...options, ...remembered, life: options.mint(), onMustStop });
   // A new cluster must announce from the start that it has no jobs, or a starting server with jobs would yield to it.
   if (options.identity.clusterUuid === null) presence.hadJobs = () => false;
   try {
-    await listen(options, presence).catch((error: unknown) => giveBootBack(options, presence, error));
+    await listen(options, presence).catch((error: unknown) => undoBoot(options, presence, error));
     const formation = knownFormation(presence.identity, isServer) ?? (await form(options, presence));
     presence.update({ stage: 'running' });
     if (!isServer) watchVoters({ ...options, onMustStop }, presence);
@@ -94,12 +94,12 @@ export async function formOrJoin(options: FormationOptions): Promise<Formed> {
   }
 }
 
-const LOOK_MS = 50;
+const POLL_MS = 50;
 const LISTEN_MS = 300;
 const CONNECT_MS = 1_000;
 /** How often the waiting reason is logged, if it is unchanged and if it has changed. */
-const SAY_AGAIN_MS = 5_000;
-const SAY_CHANGED_MS = 1_000;
+const LOG_REPEAT_MS = 5_000;
+const LOG_CHANGED_MS = 1_000;
 
 /** A server that founded a single-server cluster may have no stored voters. */
 function knownFormation({ clusterUuid, voters, nodeId }: Identity, isServer: boolean): Formation | undefined {
@@ -112,7 +112,7 @@ function knownFormation({ clusterUuid, voters, nodeId }: Identity, isServer: boo
  * Undoes the boot increment of a start that was rejected. Otherwise repeated starts would let a rolled-back directory
  * catch up and be admitted, and let a copy overtake the original.
  */
-async function giveBootBack({ files }: FormationOptions, { identity }: Presence, error: unknown): Promise<never> {
+async function undoBoot({ files }: FormationOptions, { identity }: Presence, error: unknown): Promise<never> {
   if (error instanceof CodedError && identity.boot > 1)
     await saveIdentity(files, { ...identity, boot: identity.boot - 1 });
   throw error;
@@ -121,13 +121,13 @@ async function giveBootBack({ files }: FormationOptions, { identity }: Presence,
 /** Listens until every live node has had time to answer. Starts over if the connection drops. */
 async function listen(options: FormationOptions, presence: Presence): Promise<void> {
   const { discovery, clock, natsAddress } = options;
-  const waiting = new WaitingLines(options);
+  const waiting = new WaitLogger(options);
   const sinceMs = clock.monotonic();
   let openSinceMs: number | undefined;
   for (;;) {
     const nowMs = clock.monotonic();
-    await follow(options, presence, nowMs);
-    refuseDuplicate(presence, nowMs);
+    await followSuccessor(options, presence, nowMs);
+    rejectOnConflict(presence, nowMs);
     if (!discovery.isOpen) openSinceMs = undefined;
     else if (openSinceMs === undefined) {
       openSinceMs = nowMs;
@@ -137,17 +137,21 @@ async function listen(options: FormationOptions, presence: Presence): Promise<vo
     if (openSinceMs !== undefined && nowMs - openSinceMs >= LISTEN_MS && presence.echoMs >= openSinceMs) return;
     // Log only unusual delays, not the first connection or the normal 300 ms.
     if (openSinceMs === undefined) {
-      if (nowMs - sinceMs >= CONNECT_MS) waiting.report(noHall(options), true);
-    } else if (nowMs - openSinceMs >= SAY_AGAIN_MS)
+      if (nowMs - sinceMs >= CONNECT_MS) waiting.report(describeNatsOutage(options), true);
+    } else if (nowMs - openSinceMs >= LOG_REPEAT_MS)
       waiting.report(`no messages arrive from NATS at ${natsAddress}, not even this node's own`, true);
     await pause(options);
   }
 }
 
 /** Moves an agent to the successor cluster if its own was recovered from one server. */
-async function follow({ isServer, files, log }: FormationOptions, presence: Presence, nowMs: number): Promise<void> {
+async function followSuccessor(
+  { isServer, files, log }: FormationOptions,
+  presence: Presence,
+  nowMs: number,
+): Promise<void> {
   const { identity } = presence;
-  const heard = presence.peers.incarnationsWithin(HEARD_MS, nowMs);
+  const heard = presence.peers.incarnationsWithin(RECENT_PEER_MS, nowMs);
   const peer = isServer
     ? undefined
     : heard.find(({ isProven, here }) => isProven && here.stage === 'running' && isSuccessor(identity, here));
@@ -162,18 +166,18 @@ async function follow({ isServer, files, log }: FormationOptions, presence: Pres
 
 async function form(options: FormationOptions, presence: Presence): Promise<Formation> {
   const { discovery, clock } = options;
-  const waiting = new WaitingLines(options);
-  const settling = new Settling();
+  const waiting = new WaitLogger(options);
+  const settling = new StabilityTimer();
   const sinceMs = clock.monotonic();
   presence.update({ stage: 'forming' });
   for (;;) {
     const nowMs = clock.monotonic();
-    refuseDuplicate(presence, nowMs);
+    rejectOnConflict(presence, nowMs);
     const decision: Decision = discovery.isOpen
       ? decide(options, presence, { settling, sinceMs, nowMs })
-      : { type: 'wait', message: noHall(options), needsHelp: true };
+      : { type: 'wait', message: describeNatsOutage(options), needsHelp: true };
     if (decision.type === 'wait') {
-      const others = presence.peers.heardWithin(HEARD_MS, nowMs);
+      const others = presence.peers.heardWithin(RECENT_PEER_MS, nowMs);
       waiting.report(decision.message, decision.needsHelp, !others.some(({ here }) => here.clusterUuid !== null));
     } else {
       const identity = await act(options, presence, decision);
@@ -185,22 +189,22 @@ async function form(options: FormationOptions, presence: Presence): Promise<Form
   }
 }
 
-function refuseDuplicate(presence: Presence, nowMs: number): void {
-  const refusal = judgeStart(presence.standing, presence.peers.incarnationsWithin(HEARD_MS, nowMs));
+function rejectOnConflict(presence: Presence, nowMs: number): void {
+  const refusal = checkStart(presence.standing, presence.peers.incarnationsWithin(RECENT_PEER_MS, nowMs));
   if (refusal !== undefined) throw new CodedError(refusal.code, refusal.message);
 }
 
 interface Progress {
-  readonly settling: Settling;
+  readonly settling: StabilityTimer;
   readonly sinceMs: number;
   readonly nowMs: number;
 }
 
 function decide(options: FormationOptions, presence: Presence, { settling, sinceMs, nowMs }: Progress): Decision {
   const { nodeId, nodeName, clusterName, clusterUuid, promise } = presence.identity;
-  const peers = presence.peers.heardWithin(HEARD_MS, nowMs);
+  const peers = presence.peers.heardWithin(RECENT_PEER_MS, nowMs);
   if (!options.isServer) return decideAgent(peers, clusterName, clusterUuid);
-  const fresh = freshServers(peers).map((peer) => `${peer.nodeId} ${peer.here.expect}`);
+  const fresh = bootstrappingServers(peers).map((peer) => `${peer.nodeId} ${peer.here.expect}`);
   const view: FormationView = {
     nodeId,
     name: nodeName,
@@ -227,10 +231,10 @@ function act(
     case 'propose': {
       const { voters } = decision;
       log.info(`proposing a cluster of size ${voters.length}`);
-      return keepPromise(files, identity, { clusterUuid: mint(), voters, proposer: identity.nodeId });
+      return savePromise(files, identity, { clusterUuid: mint(), voters, proposer: identity.nodeId });
     }
     case 'promise':
-      return keepPromise(files, identity, decision.promise);
+      return savePromise(files, identity, decision.promise);
     case 'join':
       log.info(`joining cluster ${identity.clusterName} (${decision.clusterUuid})`);
       // Write `hadJobs` together with the uuid, so that an empty cluster is known to be empty after any restart.
@@ -249,11 +253,11 @@ function act(
 
 async function pause({ clock, signal }: FormationOptions): Promise<void> {
   signal.throwIfAborted();
-  await pauseOn(clock, LOOK_MS);
+  await pauseOn(clock, POLL_MS);
   signal.throwIfAborted();
 }
 
-function noHall({ natsAddress, natsProblem }: FormationOptions): string {
+function describeNatsOutage({ natsAddress, natsProblem }: FormationOptions): string {
   const problem = natsProblem?.();
   const why = problem === undefined ? '' : `: ${problem}`;
   return `NATS at ${natsAddress} is not reachable; retrying${why}`;
@@ -269,7 +273,7 @@ function once(run: (error: unknown) => void): (error: unknown) => void {
 }
 
 /** Measures how long a value has been unchanged. */
-class Settling {
+class StabilityTimer {
   #key: string | undefined;
   #sinceMs = 0;
 
@@ -283,12 +287,12 @@ class Settling {
 }
 
 /** Logs what the node is waiting for, at a limited rate. */
-class WaitingLines {
+class WaitLogger {
   readonly #log: Log;
   readonly #clock: Clock;
   readonly #onWaiting: (reason: string, isAlone: boolean) => void;
-  #said = '';
-  #saidMs = Number.NEGATIVE_INFINITY;
+  #lastMessage = '';
+  #loggedMs = Number.NEGATIVE_INFINITY;
 
   constructor({ log, clock, onWaiting = () => {} }: FormationOptions) {
     this.#log = log;
@@ -298,10 +302,10 @@ class WaitingLines {
 
   report(message: string, needsHelp: boolean, isAlone = false): void {
     this.#onWaiting(message, isAlone);
-    const silentMs = this.#clock.monotonic() - this.#saidMs;
-    if (silentMs < (message === this.#said ? SAY_AGAIN_MS : SAY_CHANGED_MS)) return;
-    this.#said = message;
-    this.#saidMs = this.#clock.monotonic();
+    const silentMs = this.#clock.monotonic() - this.#loggedMs;
+    if (silentMs < (message === this.#lastMessage ? LOG_REPEAT_MS : LOG_CHANGED_MS)) return;
+    this.#lastMessage = message;
+    this.#loggedMs = this.#clock.monotonic();
     if (needsHelp) this.#log.warn(message);
     else this.#log.info(message);
   }
@@ -309,31 +313,31 @@ class WaitingLines {
 
 /** Persists the current voters on a running agent. Checks once per heartbeat, so peers cannot force more writes. */
 function watchVoters({ files, onMustStop }: FormationOptions, presence: Presence): void {
-  let isLooking = false;
-  look();
-  presence.onBeat(look);
+  let isChecking = false;
+  check();
+  presence.onBeat(check);
 
-  function look(): void {
-    if (isLooking) return;
-    isLooking = true;
-    note()
+  function check(): void {
+    if (isChecking) return;
+    isChecking = true;
+    saveVoters()
       .catch(onMustStop)
       .finally(() => {
-        isLooking = false;
+        isChecking = false;
       });
   }
 
-  async function note(): Promise<void> {
+  async function saveVoters(): Promise<void> {
     const { identity } = presence;
     const { clusterUuid } = identity;
-    const voters = votersHeard(presence);
+    const voters = announcedVoters(presence);
     if (clusterUuid === null || voters === undefined || voters.join() === identity.voters?.join()) return;
     presence.update({ identity: await joinCluster(files, identity, clusterUuid, voters) });
   }
 }
 
 /** Returns the voters according to the server with the newest membership; ties go to the latest announcement. */
-function votersHeard({ peerServers }: Presence): readonly string[] | undefined {
+function announcedVoters({ peerServers }: Presence): readonly string[] | undefined {
   const [newest] = peerServers.toSorted(
     (left, right) => right.here.membershipIndex - left.here.membershipIndex || right.heardMs - left.heardMs,
   );

@@ -1,10 +1,10 @@
 import type { Clock } from '../base/time.ts';
-import { type Addressee, decodeEnvelope, type EnvelopeRefusal, encodeEnvelope, type Thread } from './envelope.ts';
+import { type Addressee, decodeEnvelope, type EnvelopeRejection, encodeEnvelope, type Thread } from './envelope.ts';
 import type { PeerBoots } from './peer-boots.ts';
-import { SeenFrames } from './seen-frames.ts';
+import { ReplayGuard } from './seen-frames.ts';
 import type { Arrival, Channel } from './transport.ts';
 
-export interface FramesOptions {
+export interface FrameCodecOptions {
   readonly self: Addressee;
   /** Each thread must have only one codec, since the codec owns the sequence numbers. */
   readonly thread: Thread;
@@ -14,15 +14,15 @@ export interface FramesOptions {
 
 export type Opened =
   | { readonly type: 'arrival'; readonly arrival: Arrival }
-  | { readonly type: 'refused'; readonly reason: EnvelopeRefusal };
+  | { readonly type: 'refused'; readonly reason: EnvelopeRejection };
 
 /** Shared by all transports: wraps outgoing bodies in envelopes and validates incoming frames. */
-export class Frames {
-  readonly #options: FramesOptions;
-  readonly #seen = new SeenFrames();
+export class FrameCodec {
+  readonly #options: FrameCodecOptions;
+  readonly #seen = new ReplayGuard();
   #count = 0;
 
-  constructor(options: FramesOptions) {
+  constructor(options: FrameCodecOptions) {
     this.#options = options;
   }
 

@@ -8,7 +8,7 @@
  */
 import { messageOf } from '../base/errors.ts';
 import type { Log } from '../base/telemetry.ts';
-import { type IdentityFiles, noteJobs } from './identity.ts';
+import { type IdentityFiles, saveHadJobs } from './identity.ts';
 import type { Presence } from './presence.ts';
 
 export interface JobsWatch {
@@ -25,23 +25,23 @@ export interface JobsWatch {
  */
 export function watchJobs({ presence, files, log, look }: JobsWatch): () => Promise<void> {
   let known = presence.identity.hadJobs;
-  let noted = Promise.resolve();
-  const ask = (): boolean | undefined => {
+  let saved = Promise.resolve();
+  const currentValue = (): boolean | undefined => {
     // True is permanent, because after a crash the state may be back before the first job.
     const found = known === true ? known : look();
     if (found === undefined || found === known) return known;
     known = found;
-    noted = noted
-      .then(() => noteJobs(files, found))
+    saved = saved
+      .then(() => saveHadJobs(files, found))
       // The next boot tries again.
       .catch((error: unknown) => log.warn(`cannot note whether the cluster has had jobs: ${messageOf(error)}`));
     return known;
   };
-  presence.hadJobs = ask;
+  presence.hadJobs = currentValue;
   presence.isStateOpen = true;
   return () => {
-    const last = ask();
+    const last = currentValue();
     presence.hadJobs = () => last;
-    return noted;
+    return saved;
   };
 }

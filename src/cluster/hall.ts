@@ -5,16 +5,16 @@
  *
  * A discovery message is an envelope on channel `alive` whose cluster and recipient are `NULL_ID`.
  */
-import { decodeEnvelope, type EnvelopeRefusal, encodeEnvelope, NOBODY } from './envelope.ts';
+import { decodeEnvelope, type EnvelopeRejection, encodeEnvelope, NULL_ID } from './envelope.ts';
 
-export interface Word {
+export interface DiscoveryMessage {
   /** The sender's node ID. */
   readonly from: string;
   readonly fromBoot: number;
   readonly body: Uint8Array;
 }
 
-export interface Guest {
+export interface Participant {
   readonly nodeId: string;
   readonly name: string;
   readonly isServer: boolean;
@@ -24,23 +24,23 @@ export interface Guest {
  * Servers hear and are heard by every node. There may be thousands of agents, so to limit traffic an agent hears only
  * those agents that conflict with it by name or node ID.
  */
-export function isHeard(speaker: Guest, hearer: Guest): boolean {
-  const isRival = speaker.name === hearer.name || speaker.nodeId === hearer.nodeId;
-  return speaker.isServer || hearer.isServer || isRival;
+export function canHear(speaker: Participant, receiver: Participant): boolean {
+  const isConflicting = speaker.name === receiver.name || speaker.nodeId === receiver.nodeId;
+  return speaker.isServer || receiver.isServer || isConflicting;
 }
 
-export interface Hall {
+export interface Discovery {
   /** Broadcasts a message, to the sender too. Dropped while disconnected. */
   broadcast(body: Uint8Array): void;
   /** Accepts only one listener. */
-  onMessage(listener: (word: Word) => void): void;
+  onMessage(listener: (word: DiscoveryMessage) => void): void;
   /** False while NATS is unreachable. */
   readonly isOpen: boolean;
   close(): Promise<void>;
 }
 
 /** The local node in its current boot. */
-export interface Speaker extends Guest {
+export interface LocalParticipant extends Participant {
   readonly boot: number;
   /** The cluster key. If empty, only unsigned messages are accepted. */
   readonly key: Uint8Array;
@@ -48,17 +48,20 @@ export interface Speaker extends Guest {
   readonly otherKey?: Uint8Array;
 }
 
-export type HeardWord =
-  | { readonly type: 'word'; readonly word: Word }
-  | { readonly type: 'refused'; readonly reason: EnvelopeRefusal };
+export type DecodedDiscoveryMessage =
+  | { readonly type: 'word'; readonly word: DiscoveryMessage }
+  | { readonly type: 'refused'; readonly reason: EnvelopeRejection };
 
-export function sealWord({ nodeId: from, boot: fromBoot, key }: Speaker, body: Uint8Array): Uint8Array {
+export function encodeDiscoveryMessage(
+  { nodeId: from, boot: fromBoot, key }: LocalParticipant,
+  body: Uint8Array,
+): Uint8Array {
   const fields = {
     channel: 'alive',
     thread: 'main',
     group: 0,
-    cluster: NOBODY,
-    to: NOBODY,
+    cluster: NULL_ID,
+    to: NULL_ID,
     toBoot: 0,
     count: 0,
   } as const;
@@ -70,8 +73,8 @@ export function sealWord({ nodeId: from, boot: fromBoot, key }: Speaker, body: U
  * sequence numbers, and must be heard to be detected. Listeners allow for stale messages (`presence-rules.ts`,
  * `formation-rules.ts`).
  */
-export function openWord(speaker: Speaker, frame: Uint8Array): HeardWord {
-  const decoded = decodeEnvelope(frame, 'alive', { ...speaker, cluster: NOBODY });
+export function decodeDiscoveryMessage(speaker: LocalParticipant, frame: Uint8Array): DecodedDiscoveryMessage {
+  const decoded = decodeEnvelope(frame, 'alive', { ...speaker, cluster: NULL_ID });
   if (decoded.type === 'refused') return decoded;
   const { from, fromBoot, body } = decoded.envelope;
   return { type: 'word', word: { from, fromBoot, body } };

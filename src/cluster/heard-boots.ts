@@ -9,12 +9,12 @@ const FILE_NAME = 'heard-boots';
 /** More than any real cluster has had. The oldest entries are evicted. */
 const SERVERS_MAX = 1_000;
 
-export class HeardBoots {
+export class BootHistory {
   readonly #files: IdentityFiles;
   readonly #boots: Map<string, number>;
   readonly #onFailed: (error: unknown) => void;
   #isWriting = false;
-  #hasNews = false;
+  #isDirty = false;
 
   constructor(files: IdentityFiles, boots: Map<string, number>, onFailed: (error: unknown) => void) {
     this.#files = files;
@@ -33,14 +33,14 @@ export class HeardBoots {
     this.#boots.delete(nodeId);
     this.#boots.set(nodeId, boot);
     for (const oldest of this.#boots.keys()) if (this.#boots.size > SERVERS_MAX) this.#boots.delete(oldest);
-    this.#hasNews = true;
+    this.#isDirty = true;
     if (!this.#isWriting) this.#write().catch(this.#onFailed);
   }
 
   async #write(): Promise<void> {
     this.#isWriting = true;
-    while (this.#hasNews) {
-      this.#hasNews = false;
+    while (this.#isDirty) {
+      this.#isDirty = false;
       await this.#files.replaceFile(FILE_NAME, Buffer.from(JSON.stringify(Object.fromEntries(this.#boots))));
     }
     this.#isWriting = false;
@@ -48,9 +48,9 @@ export class HeardBoots {
 }
 
 /** An unparsable file is treated as empty, since the other servers keep the same information. */
-export async function openHeardBoots(files: IdentityFiles, onFailed: (error: unknown) => void): Promise<HeardBoots> {
+export async function openBootHistory(files: IdentityFiles, onFailed: (error: unknown) => void): Promise<BootHistory> {
   const content = await files.readFile(FILE_NAME);
-  return new HeardBoots(files, new Map(content === undefined ? [] : parse(content)), onFailed);
+  return new BootHistory(files, new Map(content === undefined ? [] : parse(content)), onFailed);
 }
 
 function parse(content: Uint8Array): [string, number][] {

@@ -48,7 +48,7 @@ export interface IdentityFiles {
   replaceFile(name: string, content: Uint8Array): Promise<void>;
 }
 
-export interface IdentityWanted {
+export interface IdentityOptions {
   readonly clusterName: string;
   readonly nodeName: string;
   /** Returns a new random node ID of 32 hex characters. */
@@ -59,13 +59,13 @@ export interface IdentityWanted {
  * Reads or creates the identity of a directory and increments its boot counter. Throws, without changing the directory,
  * if it belongs to another node or cluster, was written by a newer version, or is unreadable.
  */
-export async function openIdentity(files: IdentityFiles, wanted: IdentityWanted): Promise<Identity> {
+export async function openIdentity(files: IdentityFiles, wanted: IdentityOptions): Promise<Identity> {
   const content = await files.readFile(FILE_NAME);
   if (content === undefined) return saveIdentity(files, await mint(files, wanted));
   const found = parse(content, files.label);
   // A directory without a cluster or promise may be renamed, for example after a start was rejected for its name.
-  const isNobodys = found.clusterUuid === null && found.promise === null;
-  if (!isNobodys) refuseForeign(found, wanted, files.label);
+  const isUnbound = found.clusterUuid === null && found.promise === null;
+  if (!isUnbound) rejectForeign(found, wanted, files.label);
   assert(found.boot < BOOT_MAX, 'the boot counter is used up');
   const { clusterName, nodeName } = wanted;
   return saveIdentity(files, { ...found, clusterName, nodeName, boot: found.boot + 1 });
@@ -96,7 +96,7 @@ export function joinCluster(
 }
 
 /** Persists a promise. It must not be announced before this resolves. */
-export function keepPromise(files: IdentityFiles, identity: Identity, promise: GenesisPromise): Promise<Identity> {
+export function savePromise(files: IdentityFiles, identity: Identity, promise: GenesisPromise): Promise<Identity> {
   assert(isPromise(promise), `not a promise: ${JSON.stringify(promise)}`);
   assert(identity.clusterUuid === null, `node ${identity.nodeId} already belongs to cluster ${identity.clusterUuid}`);
   const { promise: current } = identity;
@@ -106,12 +106,12 @@ export function keepPromise(files: IdentityFiles, identity: Identity, promise: G
 }
 
 /** Call once the log exists, and before any node relies on a vote or entry in it. */
-export async function noteLog(files: IdentityFiles, identity: Identity): Promise<Identity> {
+export async function markHasLog(files: IdentityFiles, identity: Identity): Promise<Identity> {
   return identity.hasLog ? identity : saveIdentity(files, { ...identity, hasLog: true });
 }
 
 /** Rereads the file first, because `markHasLog` may have changed it since discovery got its copy. */
-export async function noteJobs(files: IdentityFiles, hadJobs: boolean): Promise<void> {
+export async function saveHadJobs(files: IdentityFiles, hadJobs: boolean): Promise<void> {
   const identity = await readIdentity(files);
   assert(identity !== undefined, `${files.label} has no ${FILE_NAME}`);
   await saveIdentity(files, { ...identity, hadJobs });
@@ -135,7 +135,7 @@ const FORMAT = 2;
 const FORMAT_MIN = 1;
 const BOOT_MAX = 0xffff_ffff;
 
-async function mint(files: IdentityFiles, { clusterName, nodeName, mint }: IdentityWanted): Promise<Identity> {
+async function mint(files: IdentityFiles, { clusterName, nodeName, mint }: IdentityOptions): Promise<Identity> {
   const storages = await files.storageNames();
   if (storages.length > 0) {
     // A new node ID with an old log would vote twice, once under each ID.
@@ -202,7 +202,7 @@ function parseObject(content: Uint8Array): Record<string, unknown> | undefined {
   }
 }
 
-function refuseForeign(found: Identity, wanted: IdentityWanted, label: string): void {
+function rejectForeign(found: Identity, wanted: IdentityOptions, label: string): void {
   const differences: string[] = [];
   if (found.clusterName !== wanted.clusterName) {
     differences.push(`of cluster ${found.clusterName}, not ${wanted.clusterName}`);

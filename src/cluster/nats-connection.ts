@@ -13,13 +13,13 @@ import { messageOf } from '../base/errors.ts';
 import { rateLimited } from '../base/rate-limited.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
 import type { Clock, Timer } from '../base/time.ts';
-import { dialNats, whyUnreached } from './nats-dial.ts';
-import type { NatsDoor } from './nats-door.ts';
+import { describeDialError, dialNats } from './nats-dial.ts';
+import type { NatsEndpoint } from './nats-door.ts';
 import { BusyServers, REDIAL_MS } from './redial.ts';
 import { SendWindow } from './send-window.ts';
 
 export interface NatsConnectionOptions {
-  readonly door: NatsDoor;
+  readonly door: NatsEndpoint;
   readonly nodeName: string;
   /** One word. NATS shows the connection as `nodeName/purpose`. */
   readonly purpose: string;
@@ -40,7 +40,7 @@ export const PAYLOAD_BYTES_MIN = 640 * 1024;
 
 const NOT_YET = 'it has not been reached yet';
 /** Long enough to dial a few servers that are down before one that answers. */
-const MOVE_MS = 5_000;
+const SWITCH_MS = 5_000;
 const CLOSE_MS = 500;
 const LINES_PER_MINUTE = 6;
 /** Limit on bytes that the server has not read yet: enough for many snapshot chunks, but little memory. */
@@ -50,17 +50,17 @@ export class NatsConnection {
   readonly #options: NatsConnectionOptions;
   readonly #log: Log;
   readonly #window = new SendWindow(WINDOW);
-  readonly #interests = new Set<Interest>();
+  readonly #subscriptions = new Set<PersistentSubscription>();
   #client: Client | undefined;
   #status: 'connected' | 'away' = 'away';
   readonly #closing = new AbortController();
   readonly #busy = new BusyServers();
   /** Why the current client was closed. */
-  #fault = '';
+  #closeReason = '';
   #problem: string | null = null;
   #retry: Timer | undefined;
   /** Set while `tryOther` reconnects. That disconnection is our own, and an outage only if this timer fires. */
-  #move: Timer | undefined;
+  #switchTimer: Timer | undefined;
 
   constructor(options: NatsConnectionOptions) {
     this.#options = options;
@@ -86,10 +86,10 @@ export class NatsConnection {
   /** Reconnects to another NATS server, if there is one. */
   tryOther(): void {
     const { server } = this;
-    if (server === undefined || this.#move !== undefined) return;
+    if (server === undefined || this.#switchTimer !== undefined) return;
     this.#log.info('reconnecting to NATS: the other nodes may be reachable through another NATS server', { server });
-    this.#move = this.#options.clock.after(MOVE_MS, () => {
-      this.#move = undefined;
+    this.#switchTimer = this.#options.clock.after(SWITCH_MS, () => {
+      this.#switchTimer = undefined;
       this.#log.warn('disconnected from NATS', { server });
       if (this.#problem === null) this.#setProblem(`the connection to ${server} could not be opened again`);
     });
@@ -118,12 +118,12 @@ export class NatsConnection {
 
   /** Returns a function that unsubscribes. */
   subscribe(subject: string, listener: (message: Msg) => void): () => void {
-    const interest = new Interest({ subject, listener, clock: this.#options.clock, log: this.#log });
-    this.#interests.add(interest);
-    if (this.#client !== undefined) interest.attach(this.#client);
+    const subscription = new PersistentSubscription({ subject, listener, clock: this.#options.clock, log: this.#log });
+    this.#subscriptions.add(subscription);
+    if (this.#client !== undefined) subscription.attach(this.#client);
     return () => {
-      this.#interests.delete(interest);
-      interest.end();
+      this.#subscriptions.delete(subscription);
+      subscription.end();
     };
   }
 
@@ -139,11 +139,11 @@ export class NatsConnection {
     if (this.#isClosed) return;
     this.#closing.abort();
     this.#retry?.cancel();
-    this.#move?.cancel();
+    this.#switchTimer?.cancel();
     const client = this.#client;
     if (client !== undefined && this.#status === 'connected') await this.#lastFlush(client);
-    for (const interest of this.#interests) interest.end();
-    this.#interests.clear();
+    for (const subscription of this.#subscriptions) subscription.end();
+    this.#subscriptions.clear();
     this.#setStatus('away');
     await client?.close();
   }
@@ -154,22 +154,22 @@ export class NatsConnection {
     Promise.resolve()
       .then(() => dialNats(door, `${nodeName}/${purpose}`, this.#closing.signal, this.#busy, this.#onDialFailed))
       .then(
-        (client) => this.#take(client),
+        (client) => this.#adopt(client),
         (error: unknown) => this.#failed(error),
       );
   }
 
   readonly #onDialFailed = (server: string, error: unknown): void => {
-    this.#setProblem(`${server}: ${whyUnreached(error)}`);
+    this.#setProblem(`${server}: ${describeDialError(error)}`);
   };
 
-  #take(client: Client): void {
+  #adopt(client: Client): void {
     if (this.#isClosed) {
       void client.close();
       return;
     }
     this.#client = client;
-    for (const interest of this.#interests) interest.attach(client);
+    for (const subscription of this.#subscriptions) subscription.attach(client);
     void this.#watch(client);
     this.#connected(client, 'connected to NATS');
   }
@@ -179,24 +179,24 @@ export class NatsConnection {
     const { clock, door } = this.#options;
     this.#log.warn('NATS cannot be reached', { servers: door.servers.join(','), error: messageOf(error) });
     // Keep the more specific reason from a failed dial, if there is one.
-    if (this.#problem === null || this.#problem === NOT_YET) this.#setProblem(whyUnreached(error));
+    if (this.#problem === null || this.#problem === NOT_YET) this.#setProblem(describeDialError(error));
     this.#retry = clock.after(REDIAL_MS, () => this.#dial());
   }
 
   async #watch(client: Client): Promise<void> {
-    this.#fault = 'the client ended';
+    this.#closeReason = 'the client ended';
     for await (const status of client.status()) this.#onClientStatus(client, status);
     if (this.#isClosed) return;
     // The client gives up permanently only if it cannot produce its credentials. Replace it with a new one.
     this.#client = undefined;
     this.#setStatus('away');
-    this.#failed(this.#fault);
+    this.#failed(this.#closeReason);
   }
 
   #onClientStatus(client: Client, status: Status): void {
     switch (status.type) {
       case 'disconnect':
-        if (this.#move === undefined) {
+        if (this.#switchTimer === undefined) {
           if (this.#status === 'connected') this.#log.warn('disconnected from NATS', { server: status.server });
           this.#setProblem(`the connection to ${status.server} broke`);
         }
@@ -221,12 +221,12 @@ export class NatsConnection {
   #connected(client: Client, message: string): void {
     const bytesMax = client.info?.max_payload ?? PAYLOAD_BYTES_MIN;
     if (bytesMax < PAYLOAD_BYTES_MIN) {
-      this.#fault = `its max_payload is ${bytesMax} bytes, and nodes need ${PAYLOAD_BYTES_MIN}: set it to 1MB, the default`;
+      this.#closeReason = `its max_payload is ${bytesMax} bytes, and nodes need ${PAYLOAD_BYTES_MIN}: set it to 1MB, the default`;
       void client.close();
       return;
     }
-    this.#move?.cancel();
-    this.#move = undefined;
+    this.#switchTimer?.cancel();
+    this.#switchTimer = undefined;
     this.#window.reset();
     this.#log.info(message, { server: client.getServer() });
     this.#setStatus('connected');
@@ -283,7 +283,7 @@ export class NatsConnection {
   }
 }
 
-interface InterestOptions {
+interface PersistentSubscriptionOptions {
   readonly subject: string;
   readonly listener: (message: Msg) => void;
   readonly clock: Clock;
@@ -294,14 +294,14 @@ interface InterestOptions {
  * A subscription that survives reconnects and client replacement. The client library drops a subscription that the
  * server denies; this class retries it, since an operator may fix the permissions.
  */
-class Interest {
-  readonly #options: InterestOptions;
+class PersistentSubscription {
+  readonly #options: PersistentSubscriptionOptions;
   #client: Client | undefined;
   #subscription: Subscription | undefined;
   #retry: Timer | undefined;
   #isEnded = false;
 
-  constructor(options: InterestOptions) {
+  constructor(options: PersistentSubscriptionOptions) {
     this.#options = options;
   }
 
@@ -311,7 +311,7 @@ class Interest {
     if (this.#isEnded || client.isClosed()) return;
     this.#subscription = client.subscribe(this.#options.subject, {
       callback: (error, message) => {
-        if (error === null) this.#hand(message);
+        if (error === null) this.#deliver(message);
         else this.#denied(client, error);
       },
     });
@@ -323,7 +323,7 @@ class Interest {
     if (this.#client?.isClosed() === false) this.#subscription?.unsubscribe();
   }
 
-  #hand(message: Msg): void {
+  #deliver(message: Msg): void {
     if (this.#isEnded) return;
     try {
       this.#options.listener(message);

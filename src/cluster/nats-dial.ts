@@ -13,9 +13,9 @@ import {
 import { NodeTransport } from 'nats/lib/node_transport.js';
 import { messageOf } from '../base/errors.ts';
 import { SystemClock } from '../base/system-clock.ts';
-import { trustedAuthorities } from '../base/system-outgoing.ts';
+import { trustedCas } from '../base/system-outgoing.ts';
 import type { Timer } from '../base/time.ts';
-import { clientOptions, type NatsDoor } from './nats-door.ts';
+import { clientOptions, type NatsEndpoint } from './nats-door.ts';
 import { resolveHost } from './nats-names.ts';
 import { BusyServers } from './redial.ts';
 
@@ -24,22 +24,22 @@ import { BusyServers } from './redial.ts';
  * same `busy` to repeated dials. `onFailed` reports each failed dial for the lifetime of the connection.
  */
 export async function dialNats(
-  door: NatsDoor,
+  endpoint: NatsEndpoint,
   name: string,
   signal?: AbortSignal,
   busy = new BusyServers(),
   onFailed: (server: string, error: unknown) => void = () => {},
 ): Promise<NatsConnection> {
   signal?.throwIfAborted();
-  setTransportFactory({ factory: () => new MortalTransport(), dnsResolveFn: resolveHost });
+  setTransportFactory({ factory: () => new PatchedTransport(), dnsResolveFn: resolveHost });
   // Same as the library's `connect`, but its types make the constructor private.
-  const client: NatsConnectionImpl = Reflect.construct(NatsConnectionImpl, [clientOptions(door, name, busy)]);
-  const protocol = new Protocol(client.options, client);
+  const client: NatsConnectionImpl = Reflect.construct(NatsConnectionImpl, [clientOptions(endpoint, name, busy)]);
+  const protocol = new PatchedProtocol(client.options, client);
   protocol.busy = busy;
   protocol.onFailed = onFailed;
   client.protocol = protocol;
   // The library calls only `start` and `cancel`.
-  protocol.heartbeats = new Pings(protocol) as unknown as ProtocolHandler['heartbeats'];
+  protocol.heartbeats = new Heartbeats(protocol) as unknown as ProtocolHandler['heartbeats'];
   // `close` throws if no socket has been opened yet.
   const giveUp = (): void => void protocol.close().catch(() => {});
   signal?.addEventListener('abort', giveUp);
@@ -48,7 +48,7 @@ export async function dialNats(
   // The library permanently drops servers that failed before the first successful dial, so add them back. If NATS has
   // gossiped one since, mark it as configured, or it would be dropped again when the gossip changes.
   const pool = protocol.servers.getServers();
-  for (const server of door.servers) {
+  for (const server of endpoint.servers) {
     const known = pool.find(({ src }) => src === server);
     if (known === undefined) protocol.servers.addServer(server);
     else known.gossiped = false;
@@ -61,12 +61,12 @@ export async function dialNats(
  * twice and the server once. There is no ping if data has arrived since the last check. Pings are less frequent if
  * another connection on this thread is receiving from the same server, because then only this socket can be broken.
  */
-class Pings {
+class Heartbeats {
   readonly #protocol: ProtocolHandler;
   /** Only the socket should keep the process alive. */
   readonly #clock = new SystemClock({ unref: true });
   #timer: Timer | undefined;
-  #heardBytes = 0;
+  #receivedBytes = 0;
   #silentSeconds = 0;
   #unanswered = 0;
 
@@ -77,7 +77,7 @@ class Pings {
   /** Called for each new socket. */
   start(): void {
     this.cancel();
-    this.#later();
+    this.#schedule();
   }
 
   cancel(): void {
@@ -86,17 +86,17 @@ class Pings {
     this.#silentSeconds = 0;
   }
 
-  #later(): void {
-    this.#timer = this.#clock.after(PING_MS, () => this.#look(), PING_LOOSE_MS);
+  #schedule(): void {
+    this.#timer = this.#clock.after(PING_MS, () => this.#check(), PING_LOOSE_MS);
   }
 
-  #look(): void {
+  #check(): void {
     this.#protocol.dispatchStatus({ type: 'ping', pendingPings: this.#unanswered + 1 });
     if (this.#unanswered === PINGS_OUT_MAX) {
       this.cancel();
       return this.#protocol.disconnect();
     }
-    this.#later();
+    this.#schedule();
     if (!this.#isNeeded()) return;
     this.#unanswered += 1;
     this.#protocol.flush().then(
@@ -113,8 +113,8 @@ class Pings {
     const { inBytes, servers } = this.#protocol;
     const server = servers.getCurrentServer().listen;
     const nowMs = performance.now();
-    const isSilent = inBytes === this.#heardBytes;
-    this.#heardBytes = inBytes;
+    const isSilent = inBytes === this.#receivedBytes;
+    this.#receivedBytes = inBytes;
     if (!isSilent) {
       lastHeard.set(server, { by: this, atMs: nowMs });
       this.#silentSeconds = 0;
@@ -122,21 +122,21 @@ class Pings {
     }
     this.#silentSeconds += 1;
     const heard = lastHeard.get(server);
-    const isThere = heard !== undefined && heard.by !== this && nowMs - heard.atMs < 2 * PING_MS;
-    return !isThere || this.#unanswered > 0 || this.#silentSeconds % CALM_SECONDS === 0;
+    const isServerAlive = heard !== undefined && heard.by !== this && nowMs - heard.atMs < 2 * PING_MS;
+    return !isServerAlive || this.#unanswered > 0 || this.#silentSeconds % RELAXED_PING_SECONDS === 0;
   }
 }
 
 /** For each server address: which connection on this thread last received data from it, and when (monotonic). */
-const lastHeard = new Map<string, { readonly by: Pings; readonly atMs: number }>();
+const lastHeard = new Map<string, { readonly by: Heartbeats; readonly atMs: number }>();
 
 /** A stalled server is dropped if two pings are unanswered when the third is due: 3 to 4 s after its last data. */
 const PING_MS = 1_000;
 const PING_LOOSE_MS = 100;
 const PINGS_OUT_MAX = 2;
-const CALM_SECONDS = 5;
+const RELAXED_PING_SECONDS = 5;
 
-class Protocol extends ProtocolHandler {
+class PatchedProtocol extends ProtocolHandler {
   busy: BusyServers | undefined;
   onFailed: (server: string, error: unknown) => void = () => {};
   hasConnected = false;
@@ -144,26 +144,26 @@ class Protocol extends ProtocolHandler {
   /** If closed during a DNS lookup, the library would still dial and leave the connection open. */
   override async dial(server: Parameters<ProtocolHandler['dial']>[0]): Promise<void> {
     if (this.isClosed()) throw new Error('closed');
-    const beganMs = performance.now();
+    const startedMs = performance.now();
     try {
       await super.dial(server);
       this.busy?.clear();
       const { transport } = this;
-      if (transport instanceof MortalTransport) transport.readBy((bytes) => this.#read(transport, bytes));
+      if (transport instanceof PatchedTransport) transport.readBy((bytes) => this.#read(transport, bytes));
     } catch (error) {
       const nowMs = performance.now();
       // A server that rejects quickly is not overloaded.
       const isBusy =
-        nowMs - beganMs >= SLOW_MS && this.transport instanceof MortalTransport && this.transport.isAnswered;
+        nowMs - startedMs >= SLOW_MS && this.transport instanceof PatchedTransport && this.transport.isAnswered;
       if (isBusy) this.busy?.failed(this.servers.getCurrentServer().listen, nowMs);
       const { tls } = this.options;
       // Stop on bad credentials. All servers have the same users and gossip each other before rejecting, so the library
       // would cycle through them forever.
       if (!this.hasConnected && error instanceof AuthorizationError) this.abortReconnect = true;
-      if (!tls || tls.handshakeFirst === false || !isFirstWordLate(error)) {
-        const fault = this.transport instanceof MortalTransport ? this.transport.explain(error) : error;
-        this.onFailed(this.servers.getCurrentServer().listen, fault);
-        throw fault;
+      if (!tls || tls.handshakeFirst === false || !isLateGreeting(error)) {
+        const explained = this.transport instanceof PatchedTransport ? this.transport.explain(error) : error;
+        this.onFailed(this.servers.getCurrentServer().listen, explained);
+        throw explained;
       }
       tls.handshakeFirst = false;
       await this.dial(server);
@@ -171,7 +171,7 @@ class Protocol extends ProtocolHandler {
   }
 
   /** After a parse error the rest of the stream is unusable, so reconnect. */
-  #read(transport: MortalTransport, bytes: Uint8Array): void {
+  #read(transport: PatchedTransport, bytes: Uint8Array): void {
     try {
       this.parser.parse(bytes);
     } catch (error) {
@@ -220,14 +220,14 @@ async function isSilent(socket: Socket): Promise<boolean> {
 const SILENT_MS = 500;
 
 /** The server was slow rather than TLS-first: its INFO arrived in place of the handshake reply. */
-function isFirstWordLate(error: unknown): boolean {
+function isLateGreeting(error: unknown): boolean {
   return error instanceof Error && 'code' in error && error.code === 'ERR_SSL_WRONG_VERSION_NUMBER';
 }
 
 /** Shorter than the NATS authentication timeout. */
 const SLOW_MS = 1_000;
 
-class MortalTransport extends NodeTransport {
+class PatchedTransport extends NodeTransport {
   /** True once the server has sent INFO. */
   isAnswered = false;
 
@@ -265,7 +265,7 @@ class MortalTransport extends NodeTransport {
 
   /** By default the library trusts only Node's bundled CAs, not the system's. */
   override async loadClientCerts(): Promise<SecureContextOptions> {
-    return { ca: trustedAuthorities().certificates, ...(await super.loadClientCerts()) };
+    return { ca: trustedCas().certificates, ...(await super.loadClientCerts()) };
   }
 
   /** The library has no error listener while it reads certificates, so a broken connection would crash the process. */
@@ -301,7 +301,7 @@ class MortalTransport extends NodeTransport {
 }
 
 /** Describes a failed NATS dial, adding the likely cause if the error is a known one. */
-export function whyUnreached(error: unknown): string {
+export function describeDialError(error: unknown): string {
   const text = messageOf(error).replace(/^connection refused: /, '');
   const known = REASONS.find(([sign]) => sign.test(text));
   return known === undefined ? text : `${known[1]} (${text})`;

@@ -6,7 +6,7 @@ import { decodeText } from '../base/text.ts';
 import { BusyServers, RedialDelay } from './redial.ts';
 
 /** NATS addresses and credentials. Plain data, so that it can be passed to another thread. */
-export interface NatsDoor {
+export interface NatsEndpoint {
   /** `host:port` of each configured server. The client discovers the others. */
   readonly servers: readonly string[];
   readonly user?: string;
@@ -28,10 +28,10 @@ export interface NatsDoor {
 }
 
 /** Returns client options that reconnect indefinitely. `name` is the connection name that NATS shows. */
-export function clientOptions(door: NatsDoor, name: string, busy = new BusyServers()): ConnectionOptions {
-  const { servers, user, password = '', passwordFile, token, creds, credsFile, tls } = door;
+export function clientOptions(endpoint: NatsEndpoint, name: string, busy = new BusyServers()): ConnectionOptions {
+  const { servers, user, password = '', passwordFile, token, creds, credsFile, tls } = endpoint;
   const redial = new RedialDelay();
-  const readPassword = (): string => textIn(passwordFile)?.replace(/[\r\n]+$/, '') ?? password;
+  const readPassword = (): string => readTextFile(passwordFile)?.replace(/[\r\n]+$/, '') ?? password;
   return {
     servers: [...servers],
     name,
@@ -44,20 +44,24 @@ export function clientOptions(door: NatsDoor, name: string, busy = new BusyServe
     reconnectToServer(known) {
       const nowMs = performance.now();
       const waitMs = ({ listen }: Server): number => busy.waitMs(listen, nowMs);
-      const [server] = [...known].sort((left, right) => waitMs(left) - waitMs(right) || triedMs(left) - triedMs(right));
+      const [server] = [...known].sort(
+        (left, right) => waitMs(left) - waitMs(right) || lastDialMs(left) - lastDialMs(right),
+      );
       if (server === undefined) return null;
       const delay = waitMs(server);
       return delay === 0 ? server : { server, delay };
     },
     ...(user === undefined ? {} : { authenticator: usernamePasswordAuthenticator(user, readPassword) }),
     ...(token === undefined ? {} : { token }),
-    ...(creds === undefined ? {} : { authenticator: credsAuthenticator(() => bytesOf(textIn(credsFile)) ?? creds) }),
+    ...(creds === undefined
+      ? {}
+      : { authenticator: credsAuthenticator(() => bytesOf(readTextFile(credsFile)) ?? creds) }),
     ...(tls === undefined ? {} : { tls: tlsOptions(tls, servers) }),
   };
 }
 
 /** Returns undefined unless the path is a readable regular file. A pipe was consumed at start-up and would block. */
-function textIn(path: string | undefined): string | undefined {
+function readTextFile(path: string | undefined): string | undefined {
   try {
     return path !== undefined && statSync(path).isFile() ? decodeText(readFileSync(path), path) : undefined;
   } catch {
@@ -74,7 +78,7 @@ function bytesOf(text: string | undefined): Uint8Array | undefined {
  * server that never connected may be unreachable, for example inside a container network, so it is tried only when all
  * others have just been dialled.
  */
-function triedMs({ lastConnect, gossiped, didConnect }: Server): number {
+function lastDialMs({ lastConnect, gossiped, didConnect }: Server): number {
   const now = Date.now();
   const tried = lastConnect > now ? 0 : lastConnect;
   return gossiped && !didConnect ? Math.max(tried, now - JUST_NOW_MS) : tried;
@@ -86,7 +90,7 @@ function triedMs({ lastConnect, gossiped, didConnect }: Server): number {
  * server.
  */
 function tlsOptions(
-  tls: NonNullable<NatsDoor['tls']>,
+  tls: NonNullable<NatsEndpoint['tls']>,
   servers: readonly string[],
 ): NonNullable<ConnectionOptions['tls']> {
   const given = servers.map((server) => server.replace(/:\d+$/, '').replace(/^\[|\]$/g, ''));

@@ -1,36 +1,42 @@
 import { strict as assert } from 'node:assert';
-import { type Hall, openWord, type Speaker, sealWord, type Word } from './hall.ts';
+import {
+  type Discovery,
+  type DiscoveryMessage,
+  decodeDiscoveryMessage,
+  encodeDiscoveryMessage,
+  type LocalParticipant,
+} from './hall.ts';
 import type { NatsConnection } from './nats-connection.ts';
 import { Subjects } from './nats-transport.ts';
-import { noteRefused, type RefusedFramesOptions } from './refused-frames.ts';
+import { createRejectionReporter, type RejectedFramesOptions } from './refused-frames.ts';
 
-export interface NatsHallOptions extends RefusedFramesOptions {
-  readonly speaker: Speaker;
+export interface NatsDiscoveryOptions extends RejectedFramesOptions {
+  readonly speaker: LocalParticipant;
   readonly clusterName: string;
   /** The caller closes it. */
   readonly connection: NatsConnection;
 }
 
 /** The discovery port over NATS. */
-export function openNatsHall(options: NatsHallOptions): Hall {
+export function openNatsDiscovery(options: NatsDiscoveryOptions): Discovery {
   const { speaker, clusterName, connection } = options;
   const subjects = new Subjects(clusterName);
   const subject = subjects.discoverySubjectOf(speaker);
-  const refuse = noteRefused(options);
-  let listener: ((word: Word) => void) | undefined;
+  const refuse = createRejectionReporter(options);
+  let listener: ((word: DiscoveryMessage) => void) | undefined;
   let isClosed = false;
-  const hear = ({ data }: { readonly data: Uint8Array }): void => {
-    const heard = openWord(speaker, data);
+  const onFrame = ({ data }: { readonly data: Uint8Array }): void => {
+    const heard = decodeDiscoveryMessage(speaker, data);
     if (heard.type === 'refused') return refuse(heard.reason, 'alive');
     listener?.(heard.word);
   };
-  const subscriptions = subjects.discoverySubjectsFor(speaker).map((heard) => connection.subscribe(heard, hear));
+  const subscriptions = subjects.discoverySubjectsFor(speaker).map((heard) => connection.subscribe(heard, onFrame));
   return {
     get isOpen() {
       return !isClosed && connection.status === 'connected';
     },
     broadcast(body) {
-      if (!isClosed) connection.publish(subject, sealWord(speaker, body));
+      if (!isClosed) connection.publish(subject, encodeDiscoveryMessage(speaker, body));
     },
     onMessage(wanted) {
       assert(listener === undefined, 'discovery has one listener');

@@ -4,16 +4,16 @@
  */
 import { strict as assert } from 'node:assert';
 import { createInbox, type Msg } from 'nats';
-import { setLast } from '../base/set-last.ts';
-import { type Addressee, NOBODY, type Thread } from './envelope.ts';
-import { Frames } from './frames.ts';
-import type { Guest } from './hall.ts';
+import { lruSet } from '../base/set-last.ts';
+import { type Addressee, NULL_ID, type Thread } from './envelope.ts';
+import { FrameCodec } from './frames.ts';
+import type { Participant } from './hall.ts';
 import type { NatsConnection } from './nats-connection.ts';
 import { PeerBoots } from './peer-boots.ts';
-import { noteRefused, type RefusedFramesOptions } from './refused-frames.ts';
+import { createRejectionReporter, type RejectedFramesOptions } from './refused-frames.ts';
 import type { Arrival, Channel, Transport } from './transport.ts';
 
-export interface NatsTransportOptions extends RefusedFramesOptions {
+export interface NatsTransportOptions extends RejectedFramesOptions {
   /** This node's ID and boot, and the cluster's uuid and key. */
   readonly self: Addressee;
   readonly clusterName: string;
@@ -34,25 +34,25 @@ export function openNatsTransport(options: NatsTransportOptions): Transport {
 class NatsTransport implements Transport {
   readonly #connectionOf: NatsTransportOptions['connectionOf'];
   readonly #subjects: Subjects;
-  readonly #frames: Frames;
-  readonly #refuse: ReturnType<typeof noteRefused>;
+  readonly #frames: FrameCodec;
+  readonly #refuse: ReturnType<typeof createRejectionReporter>;
   readonly #subscriptions: (() => void)[] = [];
   #listener: ((arrival: Arrival) => void) | undefined;
   /** Reply inbox for "no responders" on Raft frames; undefined until `onUnreachable` is called. */
   #inbox: string | undefined;
   /** Created on first use, since only the node that dispatches attempts needs it. */
-  #unheard: UnheardFrames | undefined;
+  #unheard: NoResponderWatch | undefined;
   #isClosed = false;
 
   constructor(options: NatsTransportOptions) {
     const { self, clusterName, thread = 'main', hears, connectionOf, clock, boots = new PeerBoots() } = options;
     this.#connectionOf = connectionOf;
     this.#subjects = new Subjects(clusterName);
-    this.#frames = new Frames({ self, thread, boots, clock });
-    this.#refuse = noteRefused(options);
+    this.#frames = new FrameCodec({ self, thread, boots, clock });
+    this.#refuse = createRejectionReporter(options);
     for (const channel of hears) {
       const subject = this.#subjects.of(channel, self.nodeId);
-      const unsubscribe = connectionOf(channel).subscribe(subject, ({ data }) => this.#arrive(channel, data));
+      const unsubscribe = connectionOf(channel).subscribe(subject, ({ data }) => this.#receive(channel, data));
       this.#subscriptions.push(unsubscribe);
     }
   }
@@ -61,7 +61,7 @@ class NatsTransport implements Transport {
     if (this.#isClosed) return;
     if (onUnheard !== undefined) {
       assert(channel === 'exec', 'only of orders it is told that nobody has heard them');
-      this.#unheard ??= new UnheardFrames(this.#subjects.unheard, this.#connectionOf(channel));
+      this.#unheard ??= new NoResponderWatch(this.#subjects.unheard, this.#connectionOf(channel));
       return this.#publish(to, channel, body, this.#unheard.watch(onUnheard));
     }
     const reply = channel === 'raft' && this.#inbox !== undefined ? `${this.#inbox}.${to}` : undefined;
@@ -73,7 +73,7 @@ class NatsTransport implements Transport {
   }
 
   broadcast(channel: 'leader', body: Uint8Array): void {
-    if (!this.#isClosed) this.#publish(NOBODY, channel, body, undefined);
+    if (!this.#isClosed) this.#publish(NULL_ID, channel, body, undefined);
   }
 
   onArrival(listener: (arrival: Arrival) => void): void {
@@ -104,7 +104,7 @@ class NatsTransport implements Transport {
     this.#connectionOf(channel).publish(this.#subjects.of(channel, to), frame, reply);
   }
 
-  #arrive(channel: Channel, frame: Uint8Array): void {
+  #receive(channel: Channel, frame: Uint8Array): void {
     const opened = this.#frames.open(frame, channel);
     if (opened.type === 'refused') this.#refuse(opened.reason, channel);
     else this.#listener?.(opened.arrival);
@@ -118,7 +118,7 @@ const WATCHED_MAX = 10_000;
  * Tracks frames whose sender wants to know if there was no subscriber. Each gets its own reply subject. NATS sends
  * status 503 there only if the frame reached no subscriber on any server of its cluster.
  */
-class UnheardFrames {
+class NoResponderWatch {
   readonly #inbox: string;
   readonly #watched = new Map<string, () => void>();
   readonly #unsubscribe: () => void;
@@ -128,7 +128,7 @@ class UnheardFrames {
   constructor(prefix: string, connection: NatsConnection) {
     this.#inbox = createInbox(prefix);
     this.#unsubscribe = connection.subscribe(`${this.#inbox}.*`, (message) => {
-      if (isNoResponders(message)) this.#tell(message.subject);
+      if (isNoResponders(message)) this.#notify(message.subject);
     });
   }
 
@@ -136,7 +136,7 @@ class UnheardFrames {
   watch(onUnheard: () => void): string {
     this.#count += 1;
     const subject = `${this.#inbox}.${this.#count}`;
-    setLast(this.#watched, subject, onUnheard, WATCHED_MAX);
+    lruSet(this.#watched, subject, onUnheard, WATCHED_MAX);
     return subject;
   }
 
@@ -145,7 +145,7 @@ class UnheardFrames {
     this.#watched.clear();
   }
 
-  #tell(subject: string): void {
+  #notify(subject: string): void {
     const onUnheard = this.#watched.get(subject);
     this.#watched.delete(subject);
     onUnheard?.();
@@ -179,13 +179,13 @@ export class Subjects {
   }
 
   /** The subject on which a node publishes its discovery messages. */
-  discoverySubjectOf({ nodeId, name, isServer }: Guest): string {
+  discoverySubjectOf({ nodeId, name, isServer }: Participant): string {
     const discovery = `${this.#prefix}.alive`;
     return isServer ? discovery : `${discovery}.${name}.${nodeId}`;
   }
 
   /** The discovery subjects that a node subscribes to (see `canHear`). Some messages match two of them. */
-  discoverySubjectsFor({ nodeId, name, isServer }: Guest): readonly string[] {
+  discoverySubjectsFor({ nodeId, name, isServer }: Participant): readonly string[] {
     const discovery = `${this.#prefix}.alive`;
     return isServer
       ? [discovery, `${discovery}.*.*`]

@@ -1,4 +1,4 @@
-import { setLast } from '../base/set-last.ts';
+import { lruSet } from '../base/set-last.ts';
 
 /**
  * The highest boot seen of each peer, kept in memory. A frame addressed to one boot must not reach the next, and frames
@@ -16,7 +16,7 @@ export class PeerBoots {
   hear(nodeId: string, boot: number): boolean {
     const known = this.of(nodeId);
     if (boot <= known) return boot === known;
-    setLast(this.#boots, nodeId, boot, PEERS_MAX);
+    lruSet(this.#boots, nodeId, boot, PEERS_MAX);
     return true;
   }
 }

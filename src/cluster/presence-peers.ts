@@ -1,11 +1,11 @@
-import { setLast } from '../base/set-last.ts';
-import type { Here } from './presence-word.ts';
+import { lruSet } from '../base/set-last.ts';
+import type { Announcement } from './presence-word.ts';
 
 /** The latest announcement from another incarnation. */
 export interface Peer {
   readonly nodeId: string;
   readonly boot: number;
-  readonly here: Here;
+  readonly here: Announcement;
   /** Monotonic. */
   readonly heardMs: number;
   /** The peer has answered this incarnation, which proves that it was alive after this process started. */
@@ -27,7 +27,7 @@ const GONE_MS = 16_000;
  */
 export class Peers {
   /** By node ID. Both maps are ordered least recently heard first. */
-  readonly #arrived = new Map<string, Peer>();
+  readonly #established = new Map<string, Peer>();
   /** By incarnation. */
   readonly #starting = new Map<string, Peer>();
 
@@ -39,36 +39,41 @@ export class Peers {
       return heard;
     }
     this.#starting.delete(here.life);
-    const former = this.#arrived.get(nodeId);
+    const previous = this.#established.get(nodeId);
     // An older boot is a delayed message, or a process that is about to learn that it was replaced.
-    if (former !== undefined && former.boot > boot && heardMs - former.heardMs < GONE_MS) return heard;
-    const laterBoot = Math.max(former?.boot ?? 0, former?.laterBoot ?? 0);
+    if (previous !== undefined && previous.boot > boot && heardMs - previous.heardMs < GONE_MS) return heard;
+    const laterBoot = Math.max(previous?.boot ?? 0, previous?.laterBoot ?? 0);
     const peer = laterBoot > boot ? { ...heard, laterBoot } : heard;
-    remember(this.#arrived, nodeId, peer, PEERS_MAX);
+    remember(this.#established, nodeId, peer, PEERS_MAX);
     return peer;
   }
 
   /** Returns recent peers. A starting incarnation is omitted if its node has another recent one past that stage. */
   heardWithin(ageMs: number, nowMs: number): Peer[] {
     const isRecent = ({ heardMs }: Peer) => nowMs - heardMs <= ageMs;
-    const arrived = [...this.#arrived.values()].filter(isRecent);
-    const nodeIds = new Set(arrived.map(({ nodeId }) => nodeId));
-    return [...arrived, ...[...this.#starting.values()].filter((peer) => isRecent(peer) && !nodeIds.has(peer.nodeId))];
+    const established = [...this.#established.values()].filter(isRecent);
+    const nodeIds = new Set(established.map(({ nodeId }) => nodeId));
+    return [
+      ...established,
+      ...[...this.#starting.values()].filter((peer) => isRecent(peer) && !nodeIds.has(peer.nodeId)),
+    ];
   }
 
   /** Returns every recent incarnation, for conflict detection. */
   incarnationsWithin(ageMs: number, nowMs: number): Peer[] {
-    return [...this.#arrived.values(), ...this.#starting.values()].filter(({ heardMs }) => nowMs - heardMs <= ageMs);
+    return [...this.#established.values(), ...this.#starting.values()].filter(
+      ({ heardMs }) => nowMs - heardMs <= ageMs,
+    );
   }
 
   /** Returns the node's newest incarnation past the starting stage, however long ago it was heard. */
   get(nodeId: string): Peer | undefined {
-    return this.#arrived.get(nodeId);
+    return this.#established.get(nodeId);
   }
 }
 
 function remember(peers: Map<string, Peer>, key: string, heard: Peer, countMax: number): void {
-  const former = peers.get(key);
-  const wasProven = former?.isProven === true && former.here.life === heard.here.life;
-  setLast(peers, key, wasProven ? { ...heard, isProven: true } : heard, countMax);
+  const previous = peers.get(key);
+  const wasProven = previous?.isProven === true && previous.here.life === heard.here.life;
+  lruSet(peers, key, wasProven ? { ...heard, isProven: true } : heard, countMax);
 }

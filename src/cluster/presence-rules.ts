@@ -9,7 +9,7 @@ import type { Stage } from './presence-word.ts';
 import { isSuccessor } from './successor.ts';
 
 /** The local incarnation, as other nodes see it. */
-export interface Standing {
+export interface LocalIncarnation {
   readonly identity: Identity;
   readonly isServer: boolean;
   readonly life: string;
@@ -20,20 +20,20 @@ export interface Standing {
   readonly isEmpty?: boolean;
 }
 
-export interface Refusal {
+export interface StartRejection {
   readonly code: ErrorCode;
   readonly message: string;
 }
 
 /** Returns the reason why this incarnation must not start, if any. */
-export function judgeStart(self: Standing, lives: readonly Peer[]): Refusal | undefined {
+export function checkStart(self: LocalIncarnation, incarnations: readonly Peer[]): StartRejection | undefined {
   const { identity } = self;
-  const twin = lives.find((peer) => isTwin(self, peer) && givesWay(self, peer));
-  if (twin !== undefined) {
+  const duplicate = incarnations.find((peer) => isDuplicate(self, peer) && yieldsTo(self, peer));
+  if (duplicate !== undefined) {
     return {
       code: 'foreign-directory',
       message:
-        `${describeSelf(identity)} is alive in another process (boot ${twin.boot}, this one is boot ` +
+        `${describeSelf(identity)} is alive in another process (boot ${duplicate.boot}, this one is boot ` +
         `${identity.boot}): stop that process, or start this one with a directory of its own and another name`,
     };
   }
@@ -45,15 +45,15 @@ export function judgeStart(self: Standing, lives: readonly Peer[]): Refusal | un
         'it is a copy or was rolled back, and must not vote. Start with the newest directory, or with an empty one',
     };
   }
-  const foreigner = lives.find(
+  const foreignPeer = incarnations.find(
     (peer) => peer.isProven && isOfAnotherCluster(self, peer) && peer.here.hadJobs !== false,
   );
-  if (foreigner !== undefined) return { code: 'foreign-directory', message: twoClusters(self, foreigner) };
-  const namesake = lives.find((peer) => peer.isProven && isNamesake(self, peer) && givesWay(self, peer));
-  if (namesake !== undefined) {
+  if (foreignPeer !== undefined) return { code: 'foreign-directory', message: twoClusters(self, foreignPeer) };
+  const sameName = incarnations.find((peer) => peer.isProven && hasSameName(self, peer) && yieldsTo(self, peer));
+  if (sameName !== undefined) {
     return {
       code: 'foreign-directory',
-      message: `${nameTaken(self, namesake)}; stop that node, or start this one under another name`,
+      message: `${nameTaken(self, sameName)}; stop that node, or start this one under another name`,
     };
   }
   return undefined;
@@ -66,7 +66,7 @@ export type Collision =
   | { readonly type: 'conflict'; readonly message: string };
 
 /** Checks a running incarnation for a conflict with a peer. */
-export function judgeRunning(self: Standing, peer: Peer): Collision | undefined {
+export function checkRunning(self: LocalIncarnation, peer: Peer): Collision | undefined {
   const { identity } = self;
   // A peer that is not running yet will hear this node and yield.
   if (peer.here.stage !== 'running') return undefined;
@@ -101,30 +101,30 @@ function describeSelf({ nodeName, nodeId }: Identity): string {
 }
 
 /** The same boot number always means a copied directory, even if the peer is unproven: each boot is used once. */
-function isTwin({ identity, life }: Standing, peer: Peer): boolean {
+function isDuplicate({ identity, life }: LocalIncarnation, peer: Peer): boolean {
   if (peer.nodeId !== identity.nodeId || peer.here.life === life) return false;
   return peer.isProven || peer.boot === identity.boot;
 }
 
 /** After the starting stage, peers know the current boot, so only a higher one indicates a rollback. */
-function isRolledBack({ identity, stage, knownBoot }: Standing): boolean {
+function isRolledBack({ identity, stage, knownBoot }: LocalIncarnation): boolean {
   return stage === 'starting' ? knownBoot >= identity.boot : knownBoot > identity.boot;
 }
 
 /** Only servers count: a leftover agent must not prevent a cluster from starting. */
-function isOfAnotherCluster({ identity }: Standing, { here }: Peer): boolean {
+function isOfAnotherCluster({ identity }: LocalIncarnation, { here }: Peer): boolean {
   if (identity.clusterUuid === null || here.clusterUuid === null) return false;
   return here.isServer && here.clusterUuid !== identity.clusterUuid;
 }
 
-function isNamesake({ identity }: Standing, { nodeId, here }: Peer): boolean {
+function hasSameName({ identity }: LocalIncarnation, { nodeId, here }: Peer): boolean {
   return here.name === identity.nodeName && nodeId !== identity.nodeId;
 }
 
 const STAGES: readonly Stage[] = ['starting', 'forming', 'running'];
 
 /** Of two conflicting incarnations exactly one yields, because both compute the same order. */
-function givesWay(self: Standing, { nodeId, boot, here }: Peer): boolean {
+function yieldsTo(self: LocalIncarnation, { nodeId, boot, here }: Peer): boolean {
   const { identity } = self;
   const isMember = identity.clusterUuid !== null;
   // An empty directory never displaces one with data.
@@ -138,7 +138,7 @@ function givesWay(self: Standing, { nodeId, boot, here }: Peer): boolean {
 }
 
 /** Frames from an old boot are rejected, so this node and that server cannot communicate. */
-function wasRestored({ isServer }: Standing, { nodeId, boot, here }: Peer, laterBoot: number): string {
+function wasRestored({ isServer }: LocalIncarnation, { nodeId, boot, here }: Peer, laterBoot: number): string {
   const remedy = isServer
     ? 'it must not vote: stop it, and start it with its newest directory or with an empty one'
     : 'this agent accepts no work from it until the agent is restarted';
@@ -148,7 +148,7 @@ function wasRestored({ isServer }: Standing, { nodeId, boot, here }: Peer, later
   );
 }
 
-function nameTaken({ identity }: Standing, { nodeId, boot }: Peer): string {
+function nameTaken({ identity }: LocalIncarnation, { nodeId, boot }: Peer): string {
   const { nodeName, clusterName } = identity;
   return (
     `the name ${nodeName} is taken in cluster ${clusterName}: node ${describeNode(nodeName, nodeId)} is alive in boot ` +
@@ -156,7 +156,7 @@ function nameTaken({ identity }: Standing, { nodeId, boot }: Peer): string {
   );
 }
 
-function emptyCluster({ identity }: Standing, { nodeId, here }: Peer): string {
+function emptyCluster({ identity }: LocalIncarnation, { nodeId, here }: Peer): string {
   return (
     `server ${describeNode(here.name, nodeId)} belongs to another cluster named ${identity.clusterName}, which has jobs. ` +
     `This server's cluster never had any, so it stops: start it with an empty directory and another --cluster, or add it ` +
@@ -164,13 +164,13 @@ function emptyCluster({ identity }: Standing, { nodeId, here }: Peer): string {
   );
 }
 
-function twoClusters({ identity, isServer }: Standing, { nodeId, here }: Peer): string {
+function twoClusters({ identity, isServer }: LocalIncarnation, { nodeId, here }: Peer): string {
   const { clusterName, clusterUuid, nodeName } = identity;
   if (isSuccessor(identity, here)) {
-    const way = isServer
+    const nextStep = isServer
       ? `start this server with an empty directory, and run: carillon cluster add ${nodeName}`
       : 'restart this agent to join the recovered cluster';
-    return `cluster ${clusterName} was recovered without this node, according to server ${describeNode(here.name, nodeId)}: ${way}`;
+    return `cluster ${clusterName} was recovered without this node, according to server ${describeNode(here.name, nodeId)}: ${nextStep}`;
   }
   const remedy = isServer
     ? 'stop the servers of one, or give it another name'

@@ -9,7 +9,7 @@ import { decodeFrame, encodeFrame } from './json-frame.ts';
 export type Stage = 'starting' | 'forming' | 'running';
 
 /** The body of every discovery message: a node's description of itself. Its ID and boot are in the envelope. */
-export interface Here {
+export interface Announcement {
   /** Random ID of this incarnation. It distinguishes a node from a copy of its directory with the same boot. */
   readonly life: string;
   readonly name: string;
@@ -52,20 +52,20 @@ export interface Answer {
 /** Further nodes ask again and are answered in a later announcement. */
 export const ANSWERS_MAX = 64;
 
-export function encodeHere(here: Here): Uint8Array {
-  return encodeFrame({ type: 'here', ...here });
+export function encodeAnnouncement(announcement: Announcement): Uint8Array {
+  return encodeFrame({ type: 'here', ...announcement });
 }
 
 /** Returns undefined for an invalid announcement. Every field is validated, since discovery may be unauthenticated. */
-export function decodeHere(body: Uint8Array): Here | undefined {
+export function decodeAnnouncement(body: Uint8Array): Announcement | undefined {
   const value = decodeFrame(body);
   if (typeof value !== 'object' || value === null) return undefined;
-  const word = value as Record<string, unknown>;
-  const { type, life, name, isServer, stage, asks, clusterUuid, voters, voterNames, expect, promise, answers } = word;
-  const { hadJobs } = word;
+  const fields = value as Record<string, unknown>;
+  const { type, life, name, isServer, stage, asks, clusterUuid, voters, voterNames, expect, promise, answers } = fields;
+  const { hadJobs } = fields;
   // Older builds omit these fields.
-  const { learners = [], membershipIndex = 0, knownLevel = 1 } = word;
-  const isUnderstood =
+  const { learners = [], membershipIndex = 0, knownLevel = 1 } = fields;
+  const isValid =
     type === 'here' &&
     isIdText(life) &&
     isName(name) &&
@@ -82,9 +82,9 @@ export function decodeHere(body: Uint8Array): Here | undefined {
     (promise === null || isPromise(promise)) &&
     (hadJobs === undefined || typeof hadJobs === 'boolean') &&
     isListOf(answers, ANSWERS_MAX, isAnswer) &&
-    (word['wallMs'] === undefined || Number.isFinite(word['wallMs'])) &&
-    (word['natsPeer'] === undefined || isPeerAddress(word['natsPeer']));
-  return isUnderstood ? ({ ...word, learners, membershipIndex, knownLevel } as unknown as Here) : undefined;
+    (fields['wallMs'] === undefined || Number.isFinite(fields['wallMs'])) &&
+    (fields['natsPeer'] === undefined || isPeerAddress(fields['natsPeer']));
+  return isValid ? ({ ...fields, learners, membershipIndex, knownLevel } as unknown as Announcement) : undefined;
 }
 
 export function isPeerAddress(value: unknown): value is string {

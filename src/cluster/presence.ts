@@ -11,15 +11,22 @@ import { CodedError } from '../base/errors.ts';
 import { rateLimited } from '../base/rate-limited.ts';
 import type { Log } from '../base/telemetry.ts';
 import type { Clock, Timer } from '../base/time.ts';
-import type { Hall, Word } from './hall.ts';
-import type { HeardBoots } from './heard-boots.ts';
+import type { Discovery, DiscoveryMessage } from './hall.ts';
+import type { BootHistory } from './heard-boots.ts';
 import type { Identity } from './identity.ts';
 import { type Peer, Peers } from './presence-peers.ts';
-import { judgeRunning, type Standing } from './presence-rules.ts';
-import { ANSWERS_MAX, type Answer, decodeHere, encodeHere, type Here, type Stage } from './presence-word.ts';
+import { checkRunning, type LocalIncarnation } from './presence-rules.ts';
+import {
+  ANSWERS_MAX,
+  type Announcement,
+  type Answer,
+  decodeAnnouncement,
+  encodeAnnouncement,
+  type Stage,
+} from './presence-word.ts';
 
 export interface PresenceOptions {
-  readonly discovery: Hall;
+  readonly discovery: Discovery;
   readonly identity: Identity;
   readonly isServer: boolean;
   readonly knownLevel: number;
@@ -33,7 +40,7 @@ export interface PresenceOptions {
   /** Called once if this incarnation has been replaced and must stop. */
   readonly onMustStop: (error: CodedError) => void;
   /** Servers only. Without it, peers' boots are forgotten at a restart. */
-  readonly heardBoots?: HeardBoots;
+  readonly heardBoots?: BootHistory;
   /**
    * Called when a peer is heard past the starting stage, so that frames can be addressed to that boot. A starting peer
    * may be a copy that is about to be rejected, and trusting its boot would lock out the real node.
@@ -50,14 +57,14 @@ export interface ServerList {
 }
 
 const ASK_MS = 250;
-const SERVER_BEAT_MS = 2_000;
-const AGENT_BEAT_MS = 5_000;
+const SERVER_HEARTBEAT_MS = 2_000;
+const AGENT_HEARTBEAT_MS = 5_000;
 /** Lets the heartbeat share a wake-up with the leader's beacon. */
-const BEAT_LOOSE_MS = 200;
+const HEARTBEAT_LOOSE_MS = 200;
 /** Answers are batched for this long, so that a burst of starting nodes needs few announcements. */
 const ANSWER_PAUSE_MS = 50;
 /** Covers two server heartbeats. */
-const FELLOW_HEARD_MS = 5_000;
+const PEER_SERVER_MS = 5_000;
 /** A peer that has been silent this long no longer counts as a conflict. */
 const SERVER_SILENT_MS = 3_500;
 const AGENT_SILENT_MS = 16_000;
@@ -77,11 +84,11 @@ export class Presence {
   #stage: Stage = 'starting';
   #servers: ServerList | undefined;
   #knownBoot = 0;
-  #saidMs = Number.NEGATIVE_INFINITY;
+  #announcedMs = Number.NEGATIVE_INFINITY;
   #echoMs = Number.NEGATIVE_INFINITY;
-  #beat: Timer | undefined;
+  #heartbeatTimer: Timer | undefined;
   #onBeat: (() => void) | undefined;
-  #answer: Timer | undefined;
+  #answerTimer: Timer | undefined;
   #isReplaced = false;
   #isClosed = false;
 
@@ -89,15 +96,15 @@ export class Presence {
     this.#options = options;
     this.#identity = options.identity;
     this.#log = rateLimited(options.log, options.clock, WARNINGS_PER_MINUTE);
-    options.discovery.onMessage((word) => this.#hear(word));
-    this.#beatNow();
+    options.discovery.onMessage((message) => this.#onMessage(message));
+    this.#sendHeartbeat();
   }
 
   get identity(): Identity {
     return this.#identity;
   }
 
-  get standing(): Standing {
+  get standing(): LocalIncarnation {
     const { isServer, life } = this.#options;
     const own = { identity: this.#identity, isServer, life, stage: this.#stage, knownBoot: this.#knownBoot };
     return { ...own, isEmpty: this.isStateOpen && this.hadJobs() === false };
@@ -112,13 +119,13 @@ export class Presence {
   update(change: { readonly identity?: Identity; readonly stage?: Stage }): void {
     this.#identity = change.identity ?? this.#identity;
     this.#stage = change.stage ?? this.#stage;
-    this.#beatNow();
+    this.#sendHeartbeat();
   }
 
   /** Sets the membership from this server's log and announces it immediately. */
   setServers(servers: ServerList): void {
     this.#servers = servers;
-    this.#beatNow();
+    this.#sendHeartbeat();
   }
 
   /** Returns a description of each current conflict with another node. */
@@ -127,7 +134,7 @@ export class Presence {
     const messages = this.peers
       .incarnationsWithin(AGENT_SILENT_MS, nowMs)
       .filter(({ here, heardMs }) => !here.isServer || nowMs - heardMs <= SERVER_SILENT_MS)
-      .flatMap((peer) => judgeRunning(this.standing, peer)?.message ?? []);
+      .flatMap((peer) => checkRunning(this.standing, peer)?.message ?? []);
     return [...new Set(messages)];
   }
 
@@ -135,7 +142,7 @@ export class Presence {
   get peerServers(): readonly Peer[] {
     const { clusterUuid } = this.#identity;
     return this.peers
-      .heardWithin(FELLOW_HEARD_MS, this.#options.clock.monotonic())
+      .heardWithin(PEER_SERVER_MS, this.#options.clock.monotonic())
       .filter(({ here }) => here.isServer && here.stage === 'running' && here.clusterUuid === clusterUuid);
   }
 
@@ -147,18 +154,22 @@ export class Presence {
   /** Stops sending and receiving, but leaves discovery open. */
   close(): void {
     this.#isClosed = true;
-    this.#beat?.cancel();
-    this.#answer?.cancel();
+    this.#heartbeatTimer?.cancel();
+    this.#answerTimer?.cancel();
   }
 
-  #beatNow(): void {
+  #sendHeartbeat(): void {
     if (this.#isClosed) return;
-    this.#beat?.cancel();
+    this.#heartbeatTimer?.cancel();
     const isRunning = this.#stage === 'running';
-    this.#say(this.#mustAsk());
+    this.#announce(this.#mustAsk());
     if (isRunning) this.#onBeat?.();
-    const pauseMs = isRunning ? (this.#options.isServer ? SERVER_BEAT_MS : AGENT_BEAT_MS) : ASK_MS;
-    this.#beat = this.#options.clock.after(pauseMs, () => this.#beatNow(), isRunning ? BEAT_LOOSE_MS : 0);
+    const pauseMs = isRunning ? (this.#options.isServer ? SERVER_HEARTBEAT_MS : AGENT_HEARTBEAT_MS) : ASK_MS;
+    this.#heartbeatTimer = this.#options.clock.after(
+      pauseMs,
+      () => this.#sendHeartbeat(),
+      isRunning ? HEARTBEAT_LOOSE_MS : 0,
+    );
   }
 
   /**
@@ -173,17 +184,17 @@ export class Presence {
       .some(({ here, isProven }) => here.isServer && here.stage === 'running' && !isProven);
   }
 
-  #say(asks: boolean): void {
+  #announce(asks: boolean): void {
     const { discovery, isServer, knownLevel, life, expect, natsPeer, clock } = this.#options;
-    this.#answer?.cancel();
-    this.#answer = undefined;
+    this.#answerTimer?.cancel();
+    this.#answerTimer = undefined;
     const answers = [...this.#askers.values()];
     this.#askers.clear();
     const { nodeName: name, clusterUuid, promise } = this.#identity;
     const { voters, learners, index } = this.#servers ?? { voters: this.#identity.voters, learners: [], index: 0 };
     const voterNames = (voters ?? []).map((nodeId) => this.#nameOf(nodeId));
     const hadJobs = this.hadJobs();
-    const here: Here = {
+    const here: Announcement = {
       life,
       name,
       isServer,
@@ -202,18 +213,18 @@ export class Presence {
       ...(natsPeer === undefined ? {} : { natsPeer }),
       ...(hadJobs === undefined ? {} : { hadJobs }),
     };
-    this.#saidMs = clock.monotonic();
-    discovery.broadcast(encodeHere(here));
+    this.#announcedMs = clock.monotonic();
+    discovery.broadcast(encodeAnnouncement(here));
   }
 
   #nameOf(nodeId: string): string {
     return nodeId === this.#identity.nodeId ? this.#identity.nodeName : (this.peers.get(nodeId)?.here.name ?? '');
   }
 
-  #hear({ from, fromBoot, body }: Word): void {
+  #onMessage({ from, fromBoot, body }: DiscoveryMessage): void {
     if (this.#isClosed) return;
     const { clock, life } = this.#options;
-    const here = decodeHere(body);
+    const here = decodeAnnouncement(body);
     if (here === undefined) {
       this.#log.warn('ignoring an invalid discovery message from another node', { peer: from });
       return;
@@ -230,9 +241,9 @@ export class Presence {
     if (this.#mustAnswer(peer)) this.#answerSoon(peer, nowMs);
     const known = this.peers.hear(peer);
     if (here.stage !== 'starting') this.#options.onPeerBoot?.(from, fromBoot);
-    const isFellow = here.isServer && here.clusterUuid !== null && here.clusterUuid === this.#identity.clusterUuid;
-    if (isFellow && here.stage === 'running') this.#options.heardBoots?.hear(from, fromBoot);
-    if (this.#stage === 'running') this.#meet(known);
+    const isPeerServer = here.isServer && here.clusterUuid !== null && here.clusterUuid === this.#identity.clusterUuid;
+    if (isPeerServer && here.stage === 'running') this.#options.heardBoots?.hear(from, fromBoot);
+    if (this.#stage === 'running') this.#checkConflict(known);
   }
 
   /** Agents leave answering to the servers, unless the peer has their own ID or name. */
@@ -247,9 +258,9 @@ export class Presence {
     // A node that does not fit will ask again.
     if (this.#askers.size >= ANSWERS_MAX && !this.#askers.has(here.life)) return;
     this.#askers.set(here.life, { nodeId, life: here.life, known: this.#bootOf(nodeId) });
-    if (this.#answer !== undefined) return;
-    const waitMs = Math.max(0, this.#saidMs + ANSWER_PAUSE_MS - nowMs);
-    this.#answer = this.#options.clock.after(waitMs, () => this.#say(false));
+    if (this.#answerTimer !== undefined) return;
+    const waitMs = Math.max(0, this.#announcedMs + ANSWER_PAUSE_MS - nowMs);
+    this.#answerTimer = this.#options.clock.after(waitMs, () => this.#announce(false));
   }
 
   #bootOf(nodeId: string): number {
@@ -259,8 +270,8 @@ export class Presence {
     return isOwn ? Math.max(heard, this.#identity.boot) : heard;
   }
 
-  #meet(peer: Peer): void {
-    const collision = judgeRunning(this.standing, peer);
+  #checkConflict(peer: Peer): void {
+    const collision = checkRunning(this.standing, peer);
     if (collision === undefined) return;
     if (collision.type === 'conflict') {
       this.#log.warn(collision.message, { peer: peer.here.name });

@@ -1,7 +1,7 @@
 /** Base of the backoff range, which quadruples with each failure: abandoned handshakes still cost NATS time. */
-const RANGE_MS = 1_000;
+const BACKOFF_BASE_MS = 1_000;
 /** About the time that NATS needs to check the passwords of a thousand nodes, at 0.1 s each. */
-const RANGE_MS_MAX = 120_000;
+const BACKOFF_MS_MAX = 120_000;
 
 /**
  * Backs off from NATS servers that accepted a connection but did not finish the handshake in time. This happens when
@@ -14,7 +14,7 @@ export class BusyServers {
   /** `nowMs` is monotonic and fractional. */
   failed(server: string, nowMs: number): void {
     const count = (this.#failures.get(server)?.count ?? 0) + 1;
-    const rangeMs = Math.min(RANGE_MS * 4 ** count, RANGE_MS_MAX);
+    const rangeMs = Math.min(BACKOFF_BASE_MS * 4 ** count, BACKOFF_MS_MAX);
     // The fraction of the current millisecond serves as random jitter.
     this.#failures.set(server, { count, untilMs: nowMs + (nowMs % 1) * rangeMs });
   }

@@ -1,10 +1,10 @@
 import { rateLimited } from '../base/rate-limited.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
 import type { Clock } from '../base/time.ts';
-import { ENVELOPE_REFUSALS, type EnvelopeRefusal } from './envelope.ts';
+import { ENVELOPE_REJECTIONS, type EnvelopeRejection } from './envelope.ts';
 import type { Channel } from './transport.ts';
 
-export interface RefusedFramesOptions {
+export interface RejectedFramesOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly metrics: Metrics;
@@ -13,22 +13,22 @@ export interface RefusedFramesOptions {
 }
 
 /** Returns a function that counts a rejected frame and logs it at a limited rate. The sender gets no reply. */
-export function noteRefused({ clock, log, metrics, onRefused }: RefusedFramesOptions) {
-  const lines = rateLimited(log, clock, LINES_PER_MINUTE);
+export function createRejectionReporter({ clock, log, metrics, onRefused }: RejectedFramesOptions) {
+  const limitedLog = rateLimited(log, clock, LINES_PER_MINUTE);
   // Initialise to 0 so that `increase()` sees the first rejection.
-  for (const reason of ENVELOPE_REFUSALS) metrics.count('carillon_invalid_frames_total', { reason }, 0);
-  return (reason: EnvelopeRefusal, channel: Channel): void => {
+  for (const reason of ENVELOPE_REJECTIONS) metrics.count('carillon_invalid_frames_total', { reason }, 0);
+  return (reason: EnvelopeRejection, channel: Channel): void => {
     metrics.count('carillon_invalid_frames_total', { reason });
     // Frames for an earlier boot are normal after a restart.
     if (reason === 'boot') return;
     const hint = HINTS[reason];
-    lines.warn('rejected a frame from another node', { reason, channel, hint });
+    limitedLog.warn('rejected a frame from another node', { reason, channel, hint });
     if (hint !== undefined) onRefused?.(hint);
   };
 }
 
 const LINES_PER_MINUTE = 6;
-const HINTS: Readonly<Partial<Record<EnvelopeRefusal, string>>> = {
+const HINTS: Readonly<Partial<Record<EnvelopeRejection, string>>> = {
   mac: 'the sender has a different cluster key: compare the --cluster-key-file of both nodes',
   cluster:
     'another cluster uses this cluster name on the same NATS: rename one of them or, if the cluster was recreated, ' +

@@ -14,7 +14,7 @@ export interface RemovalWatchOptions {
 }
 
 /** Longer than an up-to-date server needs to learn of its removal from its own log, which takes precedence. */
-const CERTAIN_MS = 10_000;
+const CONFIRM_MS = 10_000;
 
 /**
  * Detects that this server has been removed from the cluster, so that it does not keep serving stale state. A removed
@@ -26,20 +26,20 @@ const CERTAIN_MS = 10_000;
  */
 export function watchRemoval({ presence, clock, ownIndex, isNamed, onRemoved }: RemovalWatchOptions): () => boolean {
   let sinceMs: number | null = null;
-  let isTold = false;
-  look();
-  presence.onBeat(look);
+  let isReported = false;
+  check();
+  presence.onBeat(check);
   return () => sinceMs === null;
 
-  function look(): void {
+  function check(): void {
     const nowMs = clock.monotonic();
-    if (isNamedByNewest()) {
+    if (isInNewestConfiguration()) {
       sinceMs = null;
       return;
     }
     sinceMs ??= nowMs;
-    if (isTold || nowMs - sinceMs < CERTAIN_MS) return;
-    isTold = true;
+    if (isReported || nowMs - sinceMs < CONFIRM_MS) return;
+    isReported = true;
     const { nodeName, clusterName } = presence.identity;
     onRemoved(
       new CodedError(
@@ -51,7 +51,7 @@ export function watchRemoval({ presence, clock, ownIndex, isNamed, onRemoved }: 
   }
 
   /** Only the newest configuration counts: a server that replays the log passes through some from before it joined. */
-  function isNamedByNewest(): boolean {
+  function isInNewestConfiguration(): boolean {
     const { nodeId } = presence.identity;
     const { peerServers } = presence;
     let newestIndex = ownIndex();

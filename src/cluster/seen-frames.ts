@@ -7,11 +7,11 @@
  * rejected if a later one from the same thread, on any channel, arrived a minute ago. This needs no synchronised
  * clocks.
  */
-import { setLast } from '../base/set-last.ts';
+import { lruSet } from '../base/set-last.ts';
 import type { Envelope, Thread } from './envelope.ts';
 import type { Channel } from './transport.ts';
 
-export class SeenFrames {
+export class ReplayGuard {
   /** By node ID, least recently heard first. */
   readonly #senders = new Map<string, Sender>();
 
@@ -35,7 +35,7 @@ export class SeenFrames {
   /** Refreshing the eviction order occasionally is enough. An evicted sender's frames could be replayed. */
   #moveLast(from: string, sender: Sender, nowMs: number): void {
     sender.movedMs = nowMs;
-    setLast(this.#senders, from, sender, SENDERS_MAX);
+    lruSet(this.#senders, from, sender, SENDERS_MAX);
   }
 }
 
@@ -98,11 +98,11 @@ export class ReplayWindow {
     const block = Math.floor(count / BLOCK_BITS);
     if (block <= this.#newest - BLOCKS) return false;
     this.#moveTo(block);
-    const place = block % BLOCKS;
+    const slot = block % BLOCKS;
     const bit = 1 << (count % BLOCK_BITS);
-    const taken = this.#blocks[place] ?? 0;
+    const taken = this.#blocks[slot] ?? 0;
     if ((taken & bit) !== 0) return false;
-    this.#blocks[place] = taken | bit;
+    this.#blocks[slot] = taken | bit;
     return true;
   }
 

@@ -4,7 +4,7 @@
  */
 import { sha256Hex } from '../base/hash.ts';
 import type { Identity } from './identity.ts';
-import type { Here } from './presence-word.ts';
+import type { Announcement } from './presence-word.ts';
 
 export function successorUuid(clusterUuid: string, nodeId: string): string {
   return sha256Hex(`successor of ${clusterUuid} by ${nodeId}`).slice(0, clusterUuid.length);
@@ -14,7 +14,7 @@ export function successorUuid(clusterUuid: string, nodeId: string): string {
  * Whether the sender's cluster was recovered from this node's cluster or from one of its predecessors (a copy may have
  * been recovered twice). Returns false once the recovered server is no longer a voter.
  */
-export function isSuccessor({ clusterUuid, formerUuids = [] }: Identity, here: Here): boolean {
+export function isSuccessor({ clusterUuid, formerUuids = [] }: Identity, here: Announcement): boolean {
   const { clusterUuid: other, voters, isServer } = here;
   if (clusterUuid === null || !isServer || other === null || other === clusterUuid || voters === null) return false;
   return [clusterUuid, ...formerUuids].some((uuid) => voters.some((voter) => successorUuid(uuid, voter) === other));

@@ -10,7 +10,7 @@ import { isTriedAgain } from './orders.ts';
  * usually back by then, with its attempts still running. Giving up sooner would discard their results and, with
  * `concurrency: forbid`, let the next run overlap them.
  */
-const PATIENCE_MS = 60_000;
+const RETURN_WAIT_MS = 60_000;
 
 /**
  * Returns the finish to record, or null while the node may still report one. `node` is its current row, or undefined if
@@ -46,7 +46,7 @@ export function abandonedFinish(
 ): Finish | null {
   if (node?.isOpen === true) return null;
   if (node?.hasLeft === true && node.session === session) return refusedFinish(execution, 'node-gone', nowMs);
-  const patienceMs = Math.max(PATIENCE_MS, node?.outlivedMs ?? 0);
+  const patienceMs = Math.max(RETURN_WAIT_MS, node?.outlivedMs ?? 0);
   const isLate = node === undefined || node.hasLeft || nowMs - (node.closedMs ?? 0) >= patienceMs;
   // The node may return: it has not been replaced, and giving up would not start a retry any sooner.
   if (!isLate && !present.has(node.name) && !isTriedAgain(state, execution)) return null;

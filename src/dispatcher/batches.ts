@@ -62,14 +62,14 @@ function jsonBytes(text: string): number {
 const WAITING_MAX = 20_000;
 
 /** Deduplicates finishes on their way into the log, and remembers which node to acknowledge each one to. */
-export class TakenFinishes {
+export class PendingFinishes {
   readonly #waiting = new Map<string, Finish>();
   /** The node that reported each waiting or proposed finish, or null if the leader created the finish. */
-  readonly #taken = new Map<string, string | null>();
+  readonly #reporters = new Map<string, string | null>();
 
   take(node: string | null, finish: Finish): void {
-    if (this.#taken.has(finish.execution) || this.#waiting.size >= WAITING_MAX) return;
-    this.#taken.set(finish.execution, node);
+    if (this.#reporters.has(finish.execution) || this.#waiting.size >= WAITING_MAX) return;
+    this.#reporters.set(finish.execution, node);
     this.#waiting.set(finish.execution, finish);
   }
 
@@ -82,18 +82,18 @@ export class TakenFinishes {
 
   /** Marks a finish as applied. Returns the node to acknowledge it to. */
   applied(execution: string): string | null {
-    const node = this.#taken.get(execution) ?? null;
-    this.#taken.delete(execution);
+    const node = this.#reporters.get(execution) ?? null;
+    this.#reporters.delete(execution);
     return node;
   }
 
   /** Forgets finishes whose proposal failed. Their nodes will resend them. */
   notAppended(finishes: readonly Finish[]): void {
-    for (const { execution } of finishes) this.#taken.delete(execution);
+    for (const { execution } of finishes) this.#reporters.delete(execution);
   }
 
   clear(): void {
     this.#waiting.clear();
-    this.#taken.clear();
+    this.#reporters.clear();
   }
 }

@@ -3,16 +3,16 @@
  * lease granted now expires. A newer leader waits for the lease plus the margin from the start of its term, which must
  * be later than the last time a quorum confirmed this leader.
  */
-import { SleepWatch } from '../base/sleep-watch.ts';
+import { SuspendDetector } from '../base/sleep-watch.ts';
 import type { Clock } from '../base/time.ts';
 
-export class ConfirmedLead {
+export class LeaderLease {
   readonly #clock: Clock;
   readonly #marginMs: number;
   /** A confirmation from before a system suspend is void, because the other servers kept running. */
-  readonly #sleep = new SleepWatch();
+  readonly #suspend = new SuspendDetector();
   /** Monotonic time of the last confirmation. */
-  #ledMs = Number.NEGATIVE_INFINITY;
+  #confirmedMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock, marginMs: number) {
     this.#clock = clock;
@@ -21,17 +21,17 @@ export class ConfirmedLead {
 
   /** Resets the confirmation when this server becomes the leader. */
   begin(): void {
-    this.#ledMs = Number.NEGATIVE_INFINITY;
-    this.#sleep.awakeSinceMs(this.#clock);
+    this.#confirmedMs = Number.NEGATIVE_INFINITY;
+    this.#suspend.awakeSinceMs(this.#clock);
   }
 
-  /** Records that a quorum confirmed this server's leadership as of the monotonic time `ledMs`. */
-  confirm(ledMs: number): void {
-    this.#ledMs = ledMs;
+  /** Records that a quorum confirmed this server's leadership as of the monotonic time `confirmedMs`. */
+  confirm(confirmedMs: number): void {
+    this.#confirmedMs = confirmedMs;
   }
 
   get mayGrant(): boolean {
-    const isAwakeSince = this.#ledMs > this.#sleep.awakeSinceMs(this.#clock);
+    const isAwakeSince = this.#confirmedMs > this.#suspend.awakeSinceMs(this.#clock);
     return isAwakeSince && this.#sinceMs <= this.#marginMs;
   }
 
@@ -41,6 +41,6 @@ export class ConfirmedLead {
   }
 
   get #sinceMs(): number {
-    return this.#clock.monotonic() - this.#ledMs;
+    return this.#clock.monotonic() - this.#confirmedMs;
   }
 }

@@ -18,17 +18,17 @@ import type { RaftAnswer } from '../raft/raft-protocol.ts';
 import { isAppended } from '../scheduler/leader/calls.ts';
 import type { ClusterTime } from '../scheduler/leader/cluster-time.ts';
 import type { Dispatching, Leader } from '../scheduler/leader/leader.ts';
-import { triggersLeft } from '../scheduler/state/children-left.ts';
+import { pendingTriggers } from '../scheduler/state/children-left.ts';
 import type { StateEvent } from '../scheduler/state/event.ts';
 import type { State } from '../scheduler/state/state.ts';
 import { READ_INDEX_MS } from '../scheduler/storage/state-actor.ts';
 import { abandonedFinish } from './abandoned.ts';
-import { add, chunks, EXECUTES_PER_MESSAGE, TakenFinishes } from './batches.ts';
-import { ConfirmedLead } from './confirmed-lead.ts';
+import { add, chunks, EXECUTES_PER_MESSAGE, PendingFinishes } from './batches.ts';
+import { LeaderLease } from './confirmed-lead.ts';
 import { Orders, Outgoing, rowsOf } from './orders.ts';
 import { raiseLevel } from './raise-level.ts';
 import { openNames, Sessions } from './sessions.ts';
-import { Shortages } from './shortages.ts';
+import { DiskShortages } from './shortages.ts';
 
 export interface DispatcherOptions {
   readonly node: string;
@@ -51,7 +51,7 @@ const BEAT_MS = 500;
 /** Timer slack that lets the beat share a wakeup with a Raft tick. */
 const BEAT_LOOSE_MS = 60;
 /** Nodes are idle until a new leader's beacon arrives, so it is sent on this many beats, then on every other one. */
-const CALLING_BEATS = 4;
+const INITIAL_BEACONS = 4;
 /** Delay of the review after a session opens or closes, so that simultaneous changes share one. */
 const REVIEW_MS = 20;
 /** Base interval of the exponential backoff for resending orders. */
@@ -59,23 +59,23 @@ const REPEAT_MS = 5_000;
 /** Backpressure: with this many child triggers pending, results wait here and then on their nodes. */
 const TRIGGERS_LEFT_MAX = 100;
 /** How long results may be deferred in favour of a burst of due jobs, and how often that is rechecked. */
-const RESULTS_HELD_MS = 1_000;
-const RESULTS_AGAIN_MS = 10;
+const DEFER_RESULTS_MS_MAX = 1_000;
+const DEFER_RECHECK_MS = 10;
 
 export class Dispatcher implements Dispatching<FromNode> {
   readonly #options: DispatcherOptions;
   readonly #leader: Leader;
   readonly #sessions: Sessions;
-  readonly #shortages: Shortages;
-  readonly #confirmedLead: ConfirmedLead;
+  readonly #shortages: DiskShortages;
+  readonly #confirmedLead: LeaderLease;
   readonly #orders = new Orders();
   readonly #outgoing: Outgoing;
-  readonly #finishes = new TakenFinishes();
+  readonly #finishes = new PendingFinishes();
   #isFlushing = false;
   #hasFreedSlots = false;
   /** Monotonic time since which results have been deferred, or null if they are not. */
-  #heldSinceMs: number | null = null;
-  #isHolding = false;
+  #deferredSinceMs: number | null = null;
+  #isRecheckScheduled = false;
   /** False until the leader's cache is loaded, and while a review is scheduled. */
   #mayReview = false;
   /** Beats since this server became the leader. */
@@ -85,7 +85,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     this.#options = options;
     this.#leader = options.leader;
     const { clock, log, leaseMs, marginMs } = options;
-    this.#confirmedLead = new ConfirmedLead(clock, marginMs);
+    this.#confirmedLead = new LeaderLease(clock, marginMs);
     this.#outgoing = new Outgoing({ ...options, orders: this.#orders });
     this.#sessions = new Sessions({
       ...options,
@@ -96,7 +96,7 @@ export class Dispatcher implements Dispatching<FromNode> {
       propose: (command) => this.#leader.propose(command),
     });
     const nameOf = (node: string) => this.#sessions.row(node)?.name;
-    this.#shortages = new Shortages({ clock, log, voters: options.voters, nameOf });
+    this.#shortages = new DiskShortages({ clock, log, voters: options.voters, nameOf });
   }
 
   awake(): void {
@@ -111,8 +111,8 @@ export class Dispatcher implements Dispatching<FromNode> {
     this.#shortages.restart();
     this.#options.time.restart();
     this.#isFlushing = false;
-    this.#heldSinceMs = null;
-    this.#isHolding = false;
+    this.#deferredSinceMs = null;
+    this.#isRecheckScheduled = false;
     this.#mayReview = false;
     if (!isLeading) return;
     this.#confirmedLead.begin();
@@ -149,14 +149,14 @@ export class Dispatcher implements Dispatching<FromNode> {
       case 'session-opened':
         this.#sessions.opened(event);
         raiseLevel(this.#options, this.#sessions, this.#leader);
-        this.#see(event.node);
+        this.#refreshNode(event.node);
         return this.#reviewSoon();
       case 'session-closed':
         this.#sessions.closed(event);
-        this.#see(event.node);
+        this.#refreshNode(event.node);
         return this.#reviewSoon();
       case 'node-changed':
-        return this.#see(event.node);
+        return this.#refreshNode(event.node);
       case 'node-forgotten':
         return this.#sessions.forgotten(event);
       default:
@@ -176,10 +176,10 @@ export class Dispatcher implements Dispatching<FromNode> {
           this.#sessions.heartbeat(message);
           if (message.held !== undefined) this.#leader.picture.roster.hearHeld(node, message.boot, message.held);
         }
-        return this.#see(node);
+        return this.#refreshNode(node);
       case 'leave':
         this.#sessions.leave(message);
-        return this.#see(node);
+        return this.#refreshNode(node);
       case 'finish':
         this.#sessions.heard(node);
         for (const finish of message.finishes) {
@@ -191,18 +191,18 @@ export class Dispatcher implements Dispatching<FromNode> {
     }
   }
 
-  #see(node: string): void {
-    if (this.#isNews(node)) this.#leader.lookSoon();
+  #refreshNode(node: string): void {
+    if (this.#updateLiveness(node)) this.#leader.lookSoon();
   }
 
   /** Polls the liveness of all nodes, since a node that goes silent triggers no event. */
-  #seeAll(): void {
-    const changed = this.#leader.picture.roster.rows.filter(({ node }) => this.#isNews(node));
+  #refreshAllNodes(): void {
+    const changed = this.#leader.picture.roster.rows.filter(({ node }) => this.#updateLiveness(node));
     if (changed.length > 0) this.#leader.fillSlots();
   }
 
   /** Updates a node's liveness in the leader's cache. Returns true if it changed. */
-  #isNews(node: string): boolean {
+  #updateLiveness(node: string): boolean {
     const row = this.#sessions.row(node);
     if (row === undefined) return false;
     const more = { isAwaited: this.#sessions.isAwaited(row), isFull: this.#sessions.isFull(row) };
@@ -217,11 +217,11 @@ export class Dispatcher implements Dispatching<FromNode> {
 
   #flush(): void {
     this.#isFlushing = false;
-    this.#outgoing.send((node, executions) => this.#leader.inTurn(() => this.#takeBack(node, executions)));
+    this.#outgoing.send((node, executions) => this.#leader.inTurn(() => this.#handleUndelivered(node, executions)));
     // Refill freed slots now, so that the new assignments share a log batch with the finishes that freed them.
     if (this.#hasFreedSlots) this.#leader.fillSlots();
     this.#hasFreedSlots = false;
-    if (triggersLeft(this.#options.state) >= TRIGGERS_LEFT_MAX || this.#holdsResults()) return;
+    if (pendingTriggers(this.#options.state) >= TRIGGERS_LEFT_MAX || this.#shouldDeferResults()) return;
     for (const finishes of this.#finishes.toPropose()) {
       this.#leader.propose({ type: 'finish', nowMs: this.#leader.nowMs, finishes }, (outcome) => {
         if (!isAppended(outcome)) this.#finishes.notAppended(finishes);
@@ -230,16 +230,16 @@ export class Dispatcher implements Dispatching<FromNode> {
   }
 
   /** Whether to defer results because due jobs with free slots are still unplanned. Starting those takes precedence. */
-  #holdsResults(): boolean {
+  #shouldDeferResults(): boolean {
     const { picture, nowMs } = this.#leader;
     const monotonicMs = this.#options.clock.monotonic();
-    const isCrowded = picture.due.nextMs <= nowMs && picture.roster.freeSlots > 0;
-    this.#heldSinceMs = isCrowded ? (this.#heldSinceMs ?? monotonicMs) : null;
-    if (this.#heldSinceMs === null || monotonicMs - this.#heldSinceMs >= RESULTS_HELD_MS) return false;
-    if (!this.#isHolding) {
-      this.#isHolding = true;
-      this.#leader.after(RESULTS_AGAIN_MS, () => {
-        this.#isHolding = false;
+    const hasDueJobs = picture.due.nextMs <= nowMs && picture.roster.freeSlots > 0;
+    this.#deferredSinceMs = hasDueJobs ? (this.#deferredSinceMs ?? monotonicMs) : null;
+    if (this.#deferredSinceMs === null || monotonicMs - this.#deferredSinceMs >= DEFER_RESULTS_MS_MAX) return false;
+    if (!this.#isRecheckScheduled) {
+      this.#isRecheckScheduled = true;
+      this.#leader.after(DEFER_RECHECK_MS, () => {
+        this.#isRecheckScheduled = false;
         this.#flushSoon();
       });
     }
@@ -247,9 +247,9 @@ export class Dispatcher implements Dispatching<FromNode> {
   }
 
   /** Handles an order that reached no subscriber: executions that certainly did not start can be reassigned. */
-  #takeBack(node: string, executions: readonly string[]): void {
+  #handleUndelivered(node: string, executions: readonly string[]): void {
     this.#sessions.unreachable(node);
-    this.#see(node);
+    this.#refreshNode(node);
     for (const execution of this.#orders.undelivered(executions)) this.#refuse(execution);
     this.#flushSoon();
   }
@@ -262,18 +262,18 @@ export class Dispatcher implements Dispatching<FromNode> {
     const askedMs = this.#options.clock.monotonic();
     const isConfirmed = this.#confirmedLead.mayGrant;
     this.#leader.askRaft(isConfirmed ? { type: 'read', isPatient: true } : { type: 'read' }, READ_INDEX_MS, (outcome) =>
-      this.#confirmed(askedMs, outcome),
+      this.#onReadIndex(askedMs, outcome),
     );
     this.#beats += 1;
-    if (isConfirmed && (this.#beats <= CALLING_BEATS || this.#beats % 2 === 0)) this.#callNodes();
+    if (isConfirmed && (this.#beats <= INITIAL_BEACONS || this.#beats % 2 === 0)) this.#sendBeacon();
     this.#options.time.report();
-    this.#noteShortage();
-    this.#seeAll();
+    this.#recordShortage();
+    this.#refreshAllNodes();
     // A confirmation is valid for the margin. The next must arrive before then, or heartbeats go unanswered.
     this.#leader.after(Math.min(BEAT_MS, this.#options.marginMs / 2), () => this.#beat(), BEAT_LOOSE_MS);
   }
 
-  #noteShortage(): void {
+  #recordShortage(): void {
     const { shortage: noted = null } = this.#options.state.meta;
     this.#shortages.report(noted);
     const changed = this.#shortages.update(noted);
@@ -281,30 +281,30 @@ export class Dispatcher implements Dispatching<FromNode> {
     this.#leader.propose({ type: 'note-shortage', nowMs: this.#leader.nowMs, shortage: changed });
   }
 
-  #confirmed(askedMs: number, outcome: AskOutcome<RaftAnswer>): void {
+  #onReadIndex(askedMs: number, outcome: AskOutcome<RaftAnswer>): void {
     const { node } = this.#options;
-    const isSure = outcome.type === 'answer' && outcome.answer.type === 'read' && outcome.answer.leader === node;
-    if (!isSure) return;
-    const isNews = !this.#confirmedLead.mayGrant;
+    const isStillLeader = outcome.type === 'answer' && outcome.answer.type === 'read' && outcome.answer.leader === node;
+    if (!isStillLeader) return;
+    const wasUnconfirmed = !this.#confirmedLead.mayGrant;
     this.#confirmedLead.confirm(askedMs);
-    if (isNews) this.#callNodes();
+    if (wasUnconfirmed) this.#sendBeacon();
   }
 
   /** Broadcasts the beacon. Requires a recent quorum confirmation, since a deposed leader may not know it yet. */
-  #callNodes(): void {
+  #sendBeacon(): void {
     const { node, toAllNodes } = this.#options;
     toAllNodes({ type: 'beacon', leader: node, term: this.#leader.term });
   }
 
   /** Transfers leadership if this server's disk is nearly full. If that fails, the next review tries again. */
-  #spareLeader(): void {
+  #transferIfDiskFull(): void {
     const { node, log } = this.#options;
-    const heir = this.#shortages.successorOf(node);
-    if (heir === undefined) return;
+    const successor = this.#shortages.successorOf(node);
+    if (successor === undefined) return;
     log.warn('disk nearly full: transferring leadership to a server with free space', {
-      peer: this.#sessions.row(heir)?.name ?? heir,
+      peer: this.#sessions.row(successor)?.name ?? successor,
     });
-    this.#leader.askRaft({ type: 'transfer', to: heir }, READ_INDEX_MS, () => {});
+    this.#leader.askRaft({ type: 'transfer', to: successor }, READ_INDEX_MS, () => {});
   }
 
   #reviewSoon(): void {
@@ -318,13 +318,13 @@ export class Dispatcher implements Dispatching<FromNode> {
     const { roster, open } = this.#leader.picture;
     this.#mayReview = true;
     raiseLevel(this.#options, this.#sessions, this.#leader);
-    this.#spareLeader();
+    this.#transferIfDiskFull();
     const nodes = roster.rows;
     this.#sessions.closeSilent(nodes);
     this.#sessions.forgetGone(nodes, new Set([...open.values()].map(({ node }) => node)));
     this.#orders.keep(open);
     this.#repeatOpen(isFirst);
-    this.#seeAll();
+    this.#refreshAllNodes();
     this.#flushSoon();
   }
 
@@ -358,6 +358,6 @@ export class Dispatcher implements Dispatching<FromNode> {
 
 /** True after 1, 2, 4 … 32 intervals and every 32 from then on, so that long runs cause little traffic. */
 function isTimeToRepeat(ageMs: number): boolean {
-  const sweeps = Math.floor(ageMs / REPEAT_MS);
-  return sweeps >= 1 && ((sweeps & (sweeps - 1)) === 0 || sweeps % 32 === 0);
+  const intervals = Math.floor(ageMs / REPEAT_MS);
+  return intervals >= 1 && ((intervals & (intervals - 1)) === 0 || intervals % 32 === 0);
 }

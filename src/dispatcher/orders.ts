@@ -4,15 +4,15 @@ import type { ExecuteItem, ToNode } from '../executors/protocol.ts';
 import { parseExecutionId, parseRunId, partsOfRun } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import { configWithLimits } from '../jobs/options/job-limits.ts';
-import { isRetriedAfterStop, isTriedWhenLost } from '../jobs/retry.ts';
-import { withRunChange } from '../jobs/run.ts';
+import { isRetriedAfterStop, isRetriedWhenLost } from '../jobs/retry.ts';
+import { withRunOverrides } from '../jobs/run.ts';
 import { SECRETS_MAX, secretNames } from '../jobs/secrets/references.ts';
 import { isAtLevel } from '../scheduler/state/feature-level.ts';
 import type { RecordRow } from '../scheduler/state/record-rows.ts';
 import { keys } from '../scheduler/state/row-keys.ts';
 import type { ExecutionRow, JobRow, NodeRow, RunRow } from '../scheduler/state/rows.ts';
 import type { State } from '../scheduler/state/state.ts';
-import type { Arrival } from '../scheduler/state/status-row.ts';
+import type { ParentRunEnd } from '../scheduler/state/status-row.ts';
 import { ACKNOWLEDGES_PER_MESSAGE, add, chunks, executeBatches } from './batches.ts';
 
 export interface OutgoingOptions {
@@ -87,7 +87,7 @@ export class Outgoing {
 }
 
 /** Minimum time for an order to reach its node and start, even if it was assigned just before its deadline. */
-const ORDER_MS = 1_000;
+const START_WINDOW_MS_MIN = 1_000;
 
 /** Builds an execution's order. Returns undefined if it has finished, or its run is cancelled or its job deleted. */
 export function executeItem(state: State, execution: string): ExecuteItem | undefined {
@@ -96,7 +96,7 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
   const { row, run, job, attempt } = found;
   const { retries, onLost, retry } = job.job;
   // A retry or a queued run uses the job's current definition, plus the run's own overrides.
-  const wanted = run.change === undefined ? job.job : withRunChange(job.job, run.change);
+  const wanted = run.change === undefined ? job.job : withRunOverrides(job.job, run.change);
   const config = configWithLimits(wanted);
   const readsSecrets = job.readsSecrets === true || run.readsSecrets === true;
   const named = readsSecrets ? secretNames(wanted.executor, config) : [];
@@ -108,12 +108,13 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     fence: row.fence,
     scheduledAtMs: run.scheduledAtMs,
     // An older node would mistake secret names for their values, so send it an executor name that it will reject.
-    executor: named.length > 0 && !knowsSecrets(state, row.node) ? `${wanted.executor} with secrets` : wanted.executor,
+    executor:
+      named.length > 0 && !supportsSecrets(state, row.node) ? `${wanted.executor} with secrets` : wanted.executor,
     config,
     ...(readsSecrets ? { secrets: sealedSecrets(state, named.slice(0, SECRETS_MAX)) } : {}),
     graceMs: job.job.graceMs,
     ...(run.parents === undefined ? {} : { parents: parentRuns(state, run.parents) }),
-    ...(isTriedWithoutNode(state, found) ? { isTriedAgain: true } : {}),
+    ...(isRetriedOnLeaseExpiry(state, found) ? { isTriedAgain: true } : {}),
     ...(row.tries < retries && isRetriedAfterStop({ retries, onLost, retry }, row.tries + 1)
       ? { isRetried: true }
       : {}),
@@ -124,14 +125,14 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     ...(job.job.background === 'wait' ? { waitsForOutput: true } : {}),
     session: row.session,
     notBeforeMs: 0,
-    startByMs: Math.max(row.startByMs, row.assignedMs + ORDER_MS),
+    startByMs: Math.max(row.startByMs, row.assignedMs + START_WINDOW_MS_MIN),
   };
 }
 
 /** Total size of the parent results sent with an order. The most recently finished parents take precedence. */
 const RESULT_BYTES_MAX = 64 * 1024;
 
-function parentRuns(state: State, arrivals: readonly Arrival[]): readonly ParentRun[] {
+function parentRuns(state: State, arrivals: readonly ParentRunEnd[]): readonly ParentRun[] {
   let left = RESULT_BYTES_MAX;
   return arrivals
     .toSorted((one, other) => other.atMs - one.atMs)
@@ -151,7 +152,7 @@ function resultOf(state: State, run: string): string | null {
   return state.get<ExecutionRow>(keys.execution(uid, key, 0, attempts))?.result ?? null;
 }
 
-function knowsSecrets(state: State, node: string): boolean {
+function supportsSecrets(state: State, node: string): boolean {
   return (state.get<NodeRow>(keys.node(node))?.knownLevel ?? 1) >= 8;
 }
 
@@ -170,11 +171,11 @@ function sealedSecrets(state: State, names: readonly string[]): Readonly<Record<
  */
 export function isTriedAgain(state: State, execution: string): boolean {
   const found = rowsOf(state, execution);
-  return found !== undefined && isTriedWithoutNode(state, found);
+  return found !== undefined && isRetriedOnLeaseExpiry(state, found);
 }
 
-function isTriedWithoutNode(state: State, { row, job }: ExecutionRows): boolean {
-  return isAtLevel(state, 4) ? row.isTriedAgain === true : isTriedWhenLost(job.job, row.tries + 1);
+function isRetriedOnLeaseExpiry(state: State, { row, job }: ExecutionRows): boolean {
+  return isAtLevel(state, 4) ? row.isTriedAgain === true : isRetriedWhenLost(job.job, row.tries + 1);
 }
 
 interface ExecutionRows {
@@ -187,18 +188,18 @@ interface ExecutionRows {
 /** Returns the rows of an active execution, or undefined if it has finished or its job is deleted. */
 export function rowsOf(state: State, execution: string): ExecutionRows | undefined {
   const parts = parseExecutionId(execution);
-  const place = parts === undefined ? undefined : parseRunId(parts.run);
-  if (parts === undefined || place === undefined) return undefined;
+  const runParts = parts === undefined ? undefined : parseRunId(parts.run);
+  if (parts === undefined || runParts === undefined) return undefined;
   const { ordinal, attempt } = parts;
-  const key = `${place.cause}${place.key}`;
-  const row = state.get<ExecutionRow>(keys.execution(place.uid, key, ordinal, attempt));
-  const run = state.get<RunRow>(keys.run(place.uid, key));
-  const job = state.get<JobRow>(keys.job(place.uid));
+  const key = `${runParts.cause}${runParts.key}`;
+  const row = state.get<ExecutionRow>(keys.execution(runParts.uid, key, ordinal, attempt));
+  const run = state.get<RunRow>(keys.run(runParts.uid, key));
+  const job = state.get<JobRow>(keys.job(runParts.uid));
   if (row === undefined || run === undefined || job === undefined || row.state !== 'assigned') return undefined;
   return { row, run, job, attempt };
 }
 
-type Order = 'new' | 'sent' | 'undelivered';
+type DeliveryState = 'new' | 'sent' | 'undelivered';
 
 /**
  * Tracks the executions that certainly never started because their order reached no subscriber, which the transport
@@ -210,7 +211,7 @@ type Order = 'new' | 'sent' | 'undelivered';
  * proposes it.
  */
 export class Orders {
-  readonly #orders = new Map<string, Order>();
+  readonly #orders = new Map<string, DeliveryState>();
 
   /** Records an assignment made in this leader's own term. */
   assigned(execution: string): void {

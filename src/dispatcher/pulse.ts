@@ -4,7 +4,7 @@
  * counted as silence.
  */
 
-export interface PulseLimits {
+export interface FailureDetectorLimits {
   /** A node heard from within this time receives work. */
   readonly liveMs: number;
   /** How long a new leader expects to hear from a node at any moment. */
@@ -14,51 +14,51 @@ export interface PulseLimits {
 }
 
 /** The leader wakes every 500 ms, so a gap longer than this is a stall. */
-const AWAKE_MS = 1_000;
+const STALL_MS = 1_000;
 
-export class Pulse {
-  readonly #limits: PulseLimits;
+export class FailureDetector {
+  readonly #limits: FailureDetectorLimits;
   readonly #heardMs = new Map<string, number>();
   /** Nodes that have been silent since a message to them reached no subscriber. */
-  readonly #unheard = new Set<string>();
+  readonly #unreachable = new Set<string>();
   #sinceMs = 0;
   #awakeMs = 0;
 
-  constructor(limits: PulseLimits) {
+  constructor(limits: FailureDetectorLimits) {
     this.#limits = limits;
   }
 
   /** Restarts all timeouts, so that every node has time to contact a new leader. */
   restart(nowMs: number): void {
     this.#heardMs.clear();
-    this.#unheard.clear();
+    this.#unreachable.clear();
     this.#sinceMs = nowMs;
     this.#awakeMs = nowMs;
   }
 
   /** Call first on every wakeup. Returns true if the leader was stalled. */
   awake(nowMs: number): boolean {
-    const stoodMs = nowMs - this.#awakeMs - AWAKE_MS;
+    const stalledMs = nowMs - this.#awakeMs - STALL_MS;
     this.#awakeMs = nowMs;
-    if (stoodMs <= 0) return false;
-    this.#sinceMs += stoodMs;
-    for (const [node, heardMs] of this.#heardMs) this.#heardMs.set(node, heardMs + stoodMs);
+    if (stalledMs <= 0) return false;
+    this.#sinceMs += stalledMs;
+    for (const [node, heardMs] of this.#heardMs) this.#heardMs.set(node, heardMs + stalledMs);
     return true;
   }
 
   heard(node: string, nowMs: number): void {
     this.#heardMs.set(node, nowMs);
-    this.#unheard.delete(node);
+    this.#unreachable.delete(node);
   }
 
   /** Marks a node as not live. Only the timeout can declare it down. */
   unreachable(node: string): void {
-    if (this.#heardMs.has(node)) this.#unheard.add(node);
+    if (this.#heardMs.has(node)) this.#unreachable.add(node);
   }
 
   isLive(node: string, nowMs: number): boolean {
     const heardMs = this.#heardMs.get(node);
-    return heardMs !== undefined && !this.#unheard.has(node) && nowMs - heardMs <= this.#limits.liveMs;
+    return heardMs !== undefined && !this.#unreachable.has(node) && nowMs - heardMs <= this.#limits.liveMs;
   }
 
   isAwaited(node: string, nowMs: number): boolean {
@@ -74,7 +74,7 @@ export class Pulse {
     for (const [node, heardMs] of this.#heardMs) {
       if (registered.has(node) || nowMs - heardMs <= this.#limits.downMs) continue;
       this.#heardMs.delete(node);
-      this.#unheard.delete(node);
+      this.#unreachable.delete(node);
     }
   }
 }

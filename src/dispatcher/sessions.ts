@@ -17,7 +17,7 @@ import { isAtLevel } from '../scheduler/state/feature-level.ts';
 import { keys } from '../scheduler/state/row-keys.ts';
 import type { NodeRow } from '../scheduler/state/rows.ts';
 import type { State } from '../scheduler/state/state.ts';
-import { Pulse } from './pulse.ts';
+import { FailureDetector } from './pulse.ts';
 
 export interface SessionsOptions {
   /** The leader's node id. */
@@ -40,8 +40,8 @@ export interface SessionsOptions {
   readonly propose: (command: Command) => void;
 }
 
-type Said<Type extends FromNode['type']> = Extract<FromNode, { readonly type: Type }>;
-type Happened<Type extends StateEvent['type']> = Extract<StateEvent, { readonly type: Type }>;
+type NodeMessage<Type extends FromNode['type']> = Extract<FromNode, { readonly type: Type }>;
+type EventOf<Type extends StateEvent['type']> = Extract<StateEvent, { readonly type: Type }>;
 
 interface Opening {
   readonly boot: number;
@@ -64,7 +64,7 @@ const AWAITED_MS = 1_500;
 const OPENING_MS = 1_000;
 const LOSSES_PER_MINUTE = 20;
 /** Minimum interval between proposals for one `leave`. The node repeats it every 200 ms and waits for 1.5 s. */
-const LEAVING_AGAIN_MS = 450;
+const LEAVE_RETRY_MS = 450;
 /** How long a node stays listed after it has left or failed (as in Serf). */
 const LEFT_KEPT_MS = 10 * 60_000;
 const FAILED_KEPT_MS = 24 * 3_600_000;
@@ -73,11 +73,11 @@ const DRAINED_KEPT_MS = 7 * 24 * 3_600_000;
 /** The next review forgets the rest. */
 const FORGOTTEN_PER_COMMAND = 100;
 /** In a larger cluster, the remaining nodes' executors are recorded at their next heartbeat. */
-const NOTED_AT_ONCE = 100;
+const EXECUTOR_UPDATES_MAX = 100;
 
 export class Sessions {
   readonly #options: SessionsOptions;
-  readonly #pulse: Pulse;
+  readonly #detector: FailureDetector;
   /** Nodes whose session is being opened. */
   readonly #opening = new Map<string, Opening>();
   /** Nodes whose session is being closed. The entry may be in flight, so no message from them can keep it open. */
@@ -90,12 +90,12 @@ export class Sessions {
   readonly #full = new Set<string>();
 
   /** Rate-limited, because a long NATS outage closes all sessions at once. */
-  readonly #losses: Pick<Log, 'warn'>;
+  readonly #lossLog: Pick<Log, 'warn'>;
 
   constructor(options: SessionsOptions) {
     this.#options = options;
-    this.#losses = rateLimited(options.log, options.clock, LOSSES_PER_MINUTE);
-    this.#pulse = new Pulse({ liveMs: LIVE_MS, awaitedMs: AWAITED_MS, downMs: options.downMs });
+    this.#lossLog = rateLimited(options.log, options.clock, LOSSES_PER_MINUTE);
+    this.#detector = new FailureDetector({ liveMs: LIVE_MS, awaitedMs: AWAITED_MS, downMs: options.downMs });
   }
 
   /** Discards all state from the previous term when this server gains or loses leadership. */
@@ -105,57 +105,57 @@ export class Sessions {
     this.#draining.clear();
     this.#executors.clear();
     this.#full.clear();
-    this.#pulse.restart(this.#monotonicMs);
+    this.#detector.restart(this.#monotonicMs);
   }
 
   /** Call first on every wakeup. Returns true if the leader was stalled. */
   awake(): boolean {
-    return this.#pulse.awake(this.#monotonicMs);
+    return this.#detector.awake(this.#monotonicMs);
   }
 
-  hello(message: Said<'hello'>): void {
+  hello(message: NodeMessage<'hello'>): void {
     const { node, boot, sentAtMs } = message;
     const row = this.row(node);
     // Ignore a delayed hello, or one from a copied directory: it does not show that the current incarnation is alive.
-    if (row !== undefined && (row.boot > boot || isOver(row, boot))) return;
+    if (row !== undefined && (row.boot > boot || hasLeftForGood(row, boot))) return;
     const isOpen = row?.isOpen === true && row.boot === boot;
     if (isOpen && this.#isClosing(row)) return;
-    this.#hearLoad(message);
+    this.#recordStatus(message);
     if (!isOpen) return this.#open(message, message);
-    this.#noteExecutors(row, message);
+    this.#recordExecutors(row, message);
     this.#welcome(row, sentAtMs);
   }
 
-  heartbeat(message: Said<'heartbeat'>): void {
+  heartbeat(message: NodeMessage<'heartbeat'>): void {
     const { node, boot, sentAtMs } = message;
     const row = this.row(node);
-    if (row === undefined || row.boot !== boot || isOver(row, boot) || this.#isClosing(row)) return;
-    this.#hearLoad(message);
+    if (row === undefined || row.boot !== boot || hasLeftForGood(row, boot) || this.#isClosing(row)) return;
+    this.#recordStatus(message);
     if (!row.isOpen) return this.#open(row, message);
-    this.#noteExecutors(row, message);
+    this.#recordExecutors(row, message);
     if (message.isContent !== true) this.#welcome(row, sentAtMs);
   }
 
-  leave({ node, boot, session }: Said<'leave'>): void {
+  leave({ node, boot, session }: NodeMessage<'leave'>): void {
     const row = this.row(node);
     if (row === undefined || row.session > session || (row.session === session && !row.isOpen)) {
-      return this.#sayLeft(node, boot, session);
+      return this.#sendLeft(node, boot, session);
     }
     // An unknown session must have been opened by a newer leader.
     if (row.session !== session || row.boot !== boot) return;
     this.#draining.set(node, boot);
     const closing = this.#closing.get(node);
-    const isSaidAgain = closing?.session === session && closing.hasLeft;
-    if (isSaidAgain && this.#monotonicMs - closing.proposedMs < LEAVING_AGAIN_MS) return;
+    const isRepeat = closing?.session === session && closing.hasLeft;
+    if (isRepeat && this.#monotonicMs - closing.proposedMs < LEAVE_RETRY_MS) return;
     this.#close(row, true);
   }
 
   /** Records any message from a node as a sign of life. */
   heard(node: string): void {
-    this.#pulse.heard(node, this.#monotonicMs);
+    this.#detector.heard(node, this.#monotonicMs);
   }
 
-  opened({ node, boot, session }: Happened<'session-opened'>): void {
+  opened({ node, boot, session }: EventOf<'session-opened'>): void {
     this.#options.log.info('session opened', { peer: this.#nameOf(node), session });
     this.#closing.delete(node);
     const opening = this.#opening.get(node);
@@ -165,16 +165,16 @@ export class Sessions {
     if (opening.boot === boot) this.#welcome({ node, boot, session }, opening.sentAtMs);
   }
 
-  closed({ node, session, hasLeft }: Happened<'session-closed'>): void {
+  closed({ node, session, hasLeft }: EventOf<'session-closed'>): void {
     this.#closing.delete(node);
     const peer = this.#nameOf(node);
     if (hasLeft) this.#options.log.info('session closed: the node has left', { peer });
-    else this.#losses.warn('session closed: the node was silent for too long', { peer });
+    else this.#lossLog.warn('session closed: the node was silent for too long', { peer });
     const row = this.row(node);
-    if (hasLeft && row?.session === session) this.#sayLeft(node, row.boot, session);
+    if (hasLeft && row?.session === session) this.#sendLeft(node, row.boot, session);
   }
 
-  forgotten({ node, name }: Happened<'node-forgotten'>): void {
+  forgotten({ node, name }: EventOf<'node-forgotten'>): void {
     this.#options.log.info('node forgotten after a long absence', { peer: name });
     this.#closing.delete(node);
     this.#draining.delete(node);
@@ -182,7 +182,7 @@ export class Sessions {
 
   /** Assigns no more work to a node that had no subscriber, until it is heard from again. */
   unreachable(node: string): void {
-    this.#pulse.unreachable(node);
+    this.#detector.unreachable(node);
   }
 
   /** Whether the node can take work. */
@@ -196,7 +196,7 @@ export class Sessions {
       row.isOpen &&
       !this.#isClosing(row) &&
       this.#draining.get(row.node) !== row.boot &&
-      this.#pulse.isLive(row.node, this.#monotonicMs)
+      this.#detector.isLive(row.node, this.#monotonicMs)
     );
   }
 
@@ -214,7 +214,7 @@ export class Sessions {
 
   /** Whether this leader was elected too recently to know if the node is alive. */
   isAwaited(row: NodeRow): boolean {
-    return row.isOpen && !this.#isClosing(row) && this.#pulse.isAwaited(row.node, this.#monotonicMs);
+    return row.isOpen && !this.#isClosing(row) && this.#detector.isAwaited(row.node, this.#monotonicMs);
   }
 
   /** Closes the sessions of all silent nodes. */
@@ -223,10 +223,10 @@ export class Sessions {
       const closing = this.#closing.get(row.node);
       const isClosing = closing?.session === row.session;
       // An earlier `close-session` may have been dropped, so propose it again.
-      if (!row.isOpen || !(isClosing || this.#pulse.isDown(row.node, this.#monotonicMs))) continue;
+      if (!row.isOpen || !(isClosing || this.#detector.isDown(row.node, this.#monotonicMs))) continue;
       this.#close(row, isClosing && closing.hasLeft);
     }
-    this.#keep(new Set(rows.map((row) => row.node)));
+    this.#prune(new Set(rows.map((row) => row.node)));
   }
 
   /** Forgets long-gone nodes. `busy` lists the nodes with active executions, and must be read after `rows`. */
@@ -251,7 +251,13 @@ export class Sessions {
     return this.#options.state.get<NodeRow>(keys.node(node));
   }
 
-  #hearLoad({ node, boot, isDraining, shortage, executors }: Said<'hello'> | Said<'heartbeat'>): void {
+  #recordStatus({
+    node,
+    boot,
+    isDraining,
+    shortage,
+    executors,
+  }: NodeMessage<'hello'> | NodeMessage<'heartbeat'>): void {
     this.heard(node);
     if (executors !== undefined) this.#executors.set(node, executors);
     if (shortage?.isScarce === true) this.#full.add(node);
@@ -262,7 +268,7 @@ export class Sessions {
 
   #open(
     declared: Omit<Extract<Command, { type: 'open-session' }>, 'type' | 'nowMs'>,
-    { sentAtMs, isDraining, executors = declared.executors }: Said<'hello'> | Said<'heartbeat'>,
+    { sentAtMs, isDraining, executors = declared.executors }: NodeMessage<'hello'> | NodeMessage<'heartbeat'>,
   ): void {
     // A draining node starts nothing, and its results need no session. A worker still needs one, to record its hosting
     // server.
@@ -279,25 +285,25 @@ export class Sessions {
       }
     }
     this.#opening.set(node, { boot, sentAtMs, untilMs: nowMs + OPENING_MS });
-    const ability = executors !== undefined && isAtLevel(this.#options.state, 7) ? { executors } : {};
+    const executorsField = executors !== undefined && isAtLevel(this.#options.state, 7) ? { executors } : {};
     const start = machine !== undefined && isAtLevel(this.#options.state, 9) ? { machine } : {};
-    const self = { node, boot, name, isServer, tags, slots, version, knownLevel, address, ...ability, ...start };
-    const way = via !== undefined && isAtLevel(this.#options.state, 9) ? { via } : {};
+    const self = { node, boot, name, isServer, tags, slots, version, knownLevel, address, ...executorsField, ...start };
+    const viaField = via !== undefined && isAtLevel(this.#options.state, 9) ? { via } : {};
     const outlived = outlivedMs !== undefined && isAtLevel(this.#options.state, 9) ? { outlivedMs } : {};
-    this.#options.propose({ type: 'open-session', nowMs: this.#nowMs, ...self, ...way, ...outlived });
+    this.#options.propose({ type: 'open-session', nowMs: this.#nowMs, ...self, ...viaField, ...outlived });
   }
 
   /** Records the known executors once feature level 7 is in the log, so that jobs need not wait for heartbeats. */
   levelRaised(rows: readonly NodeRow[]): void {
     const left = rows.filter(({ isOpen, node, executors }) => isOpen && !executors && this.#executors.has(node));
-    for (const { node, session } of left.slice(0, NOTED_AT_ONCE)) {
+    for (const { node, session } of left.slice(0, EXECUTOR_UPDATES_MAX)) {
       const executors = this.#executors.get(node) ?? [];
       this.#options.propose({ type: 'note-executors', nowMs: this.#nowMs, node, session, executors });
     }
   }
 
   /** Records a changed or missing executor list. It may be proposed more than once before the entry is applied. */
-  #noteExecutors({ node, session, executors: known }: NodeRow, { executors }: NodeState): void {
+  #recordExecutors({ node, session, executors: known }: NodeRow, { executors }: NodeState): void {
     if (executors === undefined || !isAtLevel(this.#options.state, 7) || executors.join() === known?.join()) return;
     this.#options.propose({ type: 'note-executors', nowMs: this.#nowMs, node, session, executors });
   }
@@ -320,13 +326,13 @@ export class Sessions {
     this.#options.toNode(node, { type: 'welcome', leader, boot, session, echoMs: sentAtMs, nowMs, keptMs });
   }
 
-  #sayLeft(node: string, boot: number, session: number): void {
+  #sendLeft(node: string, boot: number, session: number): void {
     this.#options.toNode(node, { type: 'left', boot, session });
   }
 
   /** Drops the in-memory state of nodes that are neither registered nor opening a session. */
-  #keep(registered: ReadonlySet<string>): void {
-    this.#pulse.keep(registered, this.#monotonicMs);
+  #prune(registered: ReadonlySet<string>): void {
+    this.#detector.keep(registered, this.#monotonicMs);
     for (const notes of [this.#closing, this.#draining, this.#executors, this.#full])
       for (const node of notes.keys()) if (!registered.has(node) && !this.#opening.has(node)) notes.delete(node);
   }
@@ -345,7 +351,7 @@ export class Sessions {
 }
 
 /** Whether this incarnation has left permanently, in which case any message from it is a delayed one. */
-function isOver(row: NodeRow, boot: number): boolean {
+function hasLeftForGood(row: NodeRow, boot: number): boolean {
   return row.hasLeft && row.boot === boot;
 }
 

@@ -8,7 +8,7 @@ import type { Clock } from '../base/time.ts';
 import { type ClusterShortage, isSameShortage, shortageText } from '../scheduler/state/shortage.ts';
 import type { Shortage } from '../store/shortage.ts';
 
-export interface ShortagesOptions {
+export interface DiskShortagesOptions {
   readonly clock: Pick<Clock, 'monotonic'>;
   readonly log: Pick<Log, 'info' | 'warn'>;
   readonly voters: () => readonly string[];
@@ -16,39 +16,39 @@ export interface ShortagesOptions {
   readonly nameOf: (node: string) => string | undefined;
 }
 
-interface Heard {
+interface DiskReport {
   readonly shortage: Shortage | null;
   readonly atMs: number;
 }
 
 /** A server that has been silent for ten heartbeats counts as having no space. */
-const HEARD_MS = 10_000;
+const REPORT_TTL_MS = 10_000;
 /** A successor must have been heard from this recently: a transfer to a dead server blocks writes for a while. */
-const HEIR_HEARD_MS = 2_500;
+const SUCCESSOR_REPORT_MS = 2_500;
 /** By this time a new leader has heard from all live servers. */
 const SETTLE_MS = 3_000;
 
-export class Shortages {
-  readonly #options: ShortagesOptions;
-  readonly #heard = new Map<string, Heard>();
+export class DiskShortages {
+  readonly #options: DiskShortagesOptions;
+  readonly #reports = new Map<string, DiskReport>();
   #sinceMs = 0;
   /** The status that was last logged. */
-  #told: ClusterShortage | null = null;
+  #logged: ClusterShortage | null = null;
 
-  constructor(options: ShortagesOptions) {
+  constructor(options: DiskShortagesOptions) {
     this.#options = options;
   }
 
   /** Call when this server gains or loses leadership. */
   restart(): void {
-    this.#heard.clear();
+    this.#reports.clear();
     this.#sinceMs = this.#options.clock.monotonic();
-    this.#told = null;
+    this.#logged = null;
   }
 
   hear(node: string, shortage: Shortage | undefined): void {
     if (!this.#options.voters().includes(node)) return;
-    this.#heard.set(node, { shortage: shortage ?? null, atMs: this.#options.clock.monotonic() });
+    this.#reports.set(node, { shortage: shortage ?? null, atMs: this.#options.clock.monotonic() });
   }
 
   /**
@@ -57,47 +57,47 @@ export class Shortages {
    */
   successorOf(leader: string): string | undefined {
     const { clock, voters } = this.#options;
-    if (this.#heard.get(leader)?.shortage?.isScarce !== true) return undefined;
-    const sinceMs = clock.monotonic() - HEIR_HEARD_MS;
+    if (this.#reports.get(leader)?.shortage?.isScarce !== true) return undefined;
+    const sinceMs = clock.monotonic() - SUCCESSOR_REPORT_MS;
     return voters().find((node) => {
-      const word = this.#heard.get(node);
-      return word !== undefined && word.shortage === null && word.atMs >= sinceMs;
+      const latest = this.#reports.get(node);
+      return latest !== undefined && latest.shortage === null && latest.atMs >= sinceMs;
     });
   }
 
   /** Returns the status that should replace `noted`, or undefined if there is no change. */
-  update(noted: ClusterShortage | null): ClusterShortage | null | undefined {
-    const found = this.#find();
-    return found === undefined || isSameShortage(found, noted) ? undefined : found;
+  update(recorded: ClusterShortage | null): ClusterShortage | null | undefined {
+    const found = this.#assess();
+    return found === undefined || isSameShortage(found, recorded) ? undefined : found;
   }
 
   /** Logs the recorded status whenever it changes, because an operator must act on it. */
-  report(noted: ClusterShortage | null): void {
+  report(recorded: ClusterShortage | null): void {
     const { log } = this.#options;
-    if (isSameShortage(noted, this.#told)) return;
-    this.#told = noted;
-    if (noted === null) return log.info('the servers have enough disk space again; accepting new jobs and runs');
-    const what = noted.isScarce
+    if (isSameShortage(recorded, this.#logged)) return;
+    this.#logged = recorded;
+    if (recorded === null) return log.info('the servers have enough disk space again; accepting new jobs and runs');
+    const what = recorded.isScarce
       ? 'scheduled runs are missed (shed) and no work starts'
       : 'jobs cannot be added, enabled or run manually';
-    log.warn(`the servers are low on disk space (free: ${shortageText(noted)}): ${what} until space is freed`);
+    log.warn(`the servers are low on disk space (free: ${shortageText(recorded)}): ${what} until space is freed`);
   }
 
-  #find(): ClusterShortage | null | undefined {
+  #assess(): ClusterShortage | null | undefined {
     const { clock, voters, nameOf } = this.#options;
     const nowMs = clock.monotonic();
     const electorate = voters();
-    const heard = electorate.flatMap((node) => {
-      const [word, name] = [this.#heard.get(node), nameOf(node)];
-      if (word === undefined || name === undefined || nowMs - word.atMs > HEARD_MS) return [];
-      return [{ name, shortage: word.shortage }];
+    const reports = electorate.flatMap((node) => {
+      const [latest, name] = [this.#reports.get(node), nameOf(node)];
+      if (latest === undefined || name === undefined || nowMs - latest.atMs > REPORT_TTL_MS) return [];
+      return [{ name, shortage: latest.shortage }];
     });
     const isSettled = nowMs - this.#sinceMs >= SETTLE_MS;
-    const grades = heard.map(({ shortage }) => gradeOf(shortage));
-    const grade = gradeOfMost(grades, electorate.length, isSettled);
+    const grades = reports.map(({ shortage }) => gradeOf(shortage));
+    const grade = quorumGrade(grades, electorate.length, isSettled);
     if (grade === undefined) return undefined;
     if (grade === ENOUGH) return null;
-    const servers = heard
+    const servers = reports
       .flatMap(({ name, shortage }) => (shortage === null ? [] : [{ name, freeBytes: shortage.freeBytes }]))
       .sort((left, right) => (left.name < right.name ? -1 : 1));
     return { isScarce: grade === SCARCE, servers };
@@ -117,11 +117,11 @@ function gradeOf(shortage: Shortage | null): number {
  * Returns the best grade that a quorum of voters meets. Returns undefined if too few have reported, or if the leader is
  * new and a missing report could change the result.
  */
-function gradeOfMost(heard: readonly number[], voters: number, isSettled: boolean): number | undefined {
+function quorumGrade(reports: readonly number[], voters: number, isSettled: boolean): number | undefined {
   const quorum = Math.floor(voters / 2) + 1;
-  const sorted = heard.toSorted((left, right) => left - right);
+  const sorted = reports.toSorted((left, right) => left - right);
   const grade = sorted[quorum - 1];
-  const unheard = voters - heard.length;
-  const gradeAtBest = unheard >= quorum ? ENOUGH : sorted[quorum - 1 - unheard];
+  const missing = voters - reports.length;
+  const gradeAtBest = missing >= quorum ? ENOUGH : sorted[quorum - 1 - missing];
   return isSettled || grade === gradeAtBest ? grade : undefined;
 }

@@ -1,5 +1,5 @@
-import { REASON_CHARACTERS_MAX, type SaidRetry } from '../jobs/execution.ts';
-import { readSaidRetry, SAID_RETRY } from '../jobs/retry.ts';
+import { REASON_CHARACTERS_MAX, type RetryHint } from '../jobs/execution.ts';
+import { RETRY_HINT_SYNTAX, readRetryHint } from '../jobs/retry.ts';
 
 /** An expected failure of an attempt, as opposed to a bug. The output shows the message without a stack trace. */
 export class AttemptFailure extends Error {
@@ -9,14 +9,14 @@ export class AttemptFailure extends Error {
   readonly exitCode: number | null;
   /** `lost`: the work may have been done. `held`: it timed out before it could start. Defaults to `failed`. */
   readonly how: 'failed' | 'lost' | 'held';
-  readonly retryInMs: SaidRetry | undefined;
+  readonly retryInMs: RetryHint | undefined;
 
   constructor(
     reason: string,
     message = '',
     exitCode: number | null = null,
     how: AttemptFailure['how'] = 'failed',
-    retryInMs?: SaidRetry,
+    retryInMs?: RetryHint,
   ) {
     super(message);
     this.reason = reason;
@@ -33,9 +33,9 @@ export interface FailOptions {
 
 /** Implements `fail()`, with which job code fails its attempt deliberately. */
 export function failWork(reason: string, { retry }: FailOptions = {}): never {
-  const retryInMs = readSaidRetry(retry);
+  const retryInMs = readRetryHint(retry);
   if (retry !== undefined && retryInMs === undefined) {
-    throw new TypeError(`fail(): retry must be ${SAID_RETRY}, not ${JSON.stringify(retry)}`);
+    throw new TypeError(`fail(): retry must be ${RETRY_HINT_SYNTAX}, not ${JSON.stringify(retry)}`);
   }
   const text = String(reason).trim();
   throw new AttemptFailure(text.slice(0, REASON_CHARACTERS_MAX) || 'failed', text, null, 'failed', retryInMs);

@@ -12,27 +12,27 @@
 import type { ActorContext } from '../actors/actor.ts';
 import { BLACKOUT, NODE_STOPPED, type RefusalReason } from '../jobs/execution.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
-import { SILENT_STOP } from './endings.ts';
+import { NODE_STALLED_STOP } from './endings.ts';
 import type { Ending, Executor, OutputPart } from './executor.ts';
-import type { ExecutorActorOptions, ExecutorAnswer, ExecutorMessage } from './executor-message.ts';
+import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from './executor-message.ts';
 import type { Membership } from './membership.ts';
-import type { ExecuteItem, Finish, PartQuestion } from './protocol.ts';
+import type { ExecuteItem, Finish, PartRequest } from './protocol.ts';
 import {
   cancelledFinish,
   finishOfEnding,
-  impossibleFinish,
   logEnd,
   lostFinish,
   refusedFinish,
+  unrunnableFinish,
 } from './results/finishes.ts';
-import { markKey, putMark } from './results/node-store.ts';
+import { putStartRecord, startRecordKey } from './results/node-store.ts';
 import type { Outbox } from './results/outbox.ts';
 import { UnstoredResults } from './results/unstored-results.ts';
 import type { WriteBehind } from './results/write-behind.ts';
 import { taskOfItem } from './task-of-item.ts';
 
 export interface AttemptsOptions extends ExecutorActorOptions {
-  readonly context: ActorContext<ExecutorMessage, ExecutorAnswer>;
+  readonly context: ActorContext<ExecutorMessage, ExecutorReply>;
   readonly membership: Membership;
   readonly outbox: Outbox;
   readonly writes: WriteBehind;
@@ -58,7 +58,7 @@ const NO_PART: OutputPart = { from: 0, bytes: new Uint8Array(0), writtenBytes: 0
 
 export class Attempts {
   readonly #options: AttemptsOptions;
-  readonly #context: ActorContext<ExecutorMessage, ExecutorAnswer>;
+  readonly #context: ActorContext<ExecutorMessage, ExecutorReply>;
   /** In FIFO order. */
   readonly #waiting = new Map<string, Waiting>();
   readonly #running = new Map<string, Running>();
@@ -67,11 +67,11 @@ export class Attempts {
   readonly #unstored: UnstoredResults;
   /** The first session of this boot; null until a leader has welcomed the node. */
   #firstSession: number | null = null;
-  #early: (() => void)[] = [];
+  #deferred: (() => void)[] = [];
   /** True once the node is shutting down and has cancelled its running attempts. */
-  #isEnding = false;
+  #isShuttingDown = false;
   /** Detached executions: they continue without this node, which can no longer report their outcome. */
-  readonly #left = new Set<string>();
+  readonly #detached = new Set<string>();
 
   constructor(options: AttemptsOptions) {
     this.#options = options;
@@ -90,7 +90,7 @@ export class Attempts {
   }
 
   get hasLeftWork(): boolean {
-    return this.#left.size > 0;
+    return this.#detached.size > 0;
   }
 
   get size(): number {
@@ -113,9 +113,9 @@ export class Attempts {
   /** Handles a new session from the leader. Waiting attempts of older sessions are refused. */
   welcomed(session: number): void {
     this.#firstSession ??= session;
-    const early = this.#early;
-    this.#early = [];
-    for (const take of early) take();
+    const deferred = this.#deferred;
+    this.#deferred = [];
+    for (const take of deferred) take();
     this.refuseWaiting('session', (item) => item.session !== session);
   }
 
@@ -123,7 +123,7 @@ export class Attempts {
   execute(item: ExecuteItem): void {
     const { outbox, executors, name } = this.#options;
     const { execution, session } = item;
-    if (this.#isTold(execution, session, () => this.execute(item))) return;
+    if (this.#isAlreadyHandled(execution, session, () => this.execute(item))) return;
     const refusal = this.#refusal(item);
     if (refusal !== null) return outbox.owe(refusedFinish(execution, refusal, this.#context.clock.now()));
     const executor = executors.get(item.executor);
@@ -147,7 +147,7 @@ export class Attempts {
   }
 
   /** Answers a server's request for a range of output. */
-  read({ server, question, ...wanted }: PartQuestion): void {
+  read({ server, question, ...wanted }: PartRequest): void {
     const answer = (part: OutputPart | null): void => {
       this.#options.toServer(server, { type: 'part', question, isThere: part !== null, ...(part ?? NO_PART) });
     };
@@ -165,7 +165,7 @@ export class Attempts {
 
   /** Handles an execution that the leader believes this node has. */
   reconcile(execution: string, session: number): void {
-    if (this.#isTold(execution, session, () => this.reconcile(execution, session))) return;
+    if (this.#isAlreadyHandled(execution, session, () => this.reconcile(execution, session))) return;
     // Its `execute` was lost or belongs to a closed session. A delayed `execute` must not start it.
     this.#context.log.debug('reconcile: never started here', { execution, session });
     this.#options.outbox.owe(refusedFinish(execution, 'never-started', this.#context.clock.now()));
@@ -194,8 +194,8 @@ export class Attempts {
     }
   }
 
-  refuseWaiting(reason: RefusalReason, isMeant: (item: ExecuteItem) => boolean): void {
-    for (const [execution, { item }] of this.#waiting) if (isMeant(item)) this.#refuse(execution, reason);
+  refuseWaiting(reason: RefusalReason, matches: (item: ExecuteItem) => boolean): void {
+    for (const [execution, { item }] of this.#waiting) if (matches(item)) this.#refuse(execution, reason);
   }
 
   /**
@@ -207,7 +207,7 @@ export class Attempts {
     const left = [...executors.values()].flatMap((executor) => executor.leave?.() ?? []);
     for (const execution of left) {
       this.#running.delete(execution);
-      this.#left.add(execution);
+      this.#detached.add(execution);
     }
     if (left.length > 0) {
       this.#context.log.info('leaving executions running: this node resumes them if it is restarted soon', {
@@ -219,7 +219,7 @@ export class Attempts {
 
   /** Sends TERM to all running attempts, and KILL after their grace periods. Returns the longest grace period in ms. */
   endRunning(): number {
-    this.#isEnding = true;
+    this.#isShuttingDown = true;
     let longestMs = 0;
     for (const [execution, { item, executor }] of this.#running) {
       const { graceMs = JOB_DEFAULTS.graceMs } = item;
@@ -236,8 +236,9 @@ export class Attempts {
     const { item, startedAtMs, executor } = running;
     const ended = finishOfEnding(execution, ending, { startedAtMs, finishedAtMs: this.#context.clock.now() });
     // The node itself cancelled the attempt. Leaders below feature level 9 record it as lost; others go by the reason.
-    const isLost = ending.outcome === 'cancelled' && (this.#isEnding || ending.reason === SILENT_STOP.reason);
-    const reason = this.#isEnding ? NODE_STOPPED : ending.reason;
+    const isLost =
+      ending.outcome === 'cancelled' && (this.#isShuttingDown || ending.reason === NODE_STALLED_STOP.reason);
+    const reason = this.#isShuttingDown ? NODE_STOPPED : ending.reason;
     const isBlackout = this.#blackedOut.delete(execution) && ending.outcome === 'cancelled';
     const finish: Finish = isBlackout
       ? { ...ended, outcome: 'timed-out', reason: BLACKOUT }
@@ -245,7 +246,7 @@ export class Attempts {
         ? { ...ended, outcome: 'lost', reason }
         : ended;
     logEnd(this.#context.log, finish, item.job, item.run);
-    this.#options.writes.undo(markKey(execution));
+    this.#options.writes.undo(startRecordKey(execution));
     this.#options.outbox.owe(finish, ending.output);
     this.#unstored.add(execution, executor);
     this.startDue();
@@ -262,12 +263,12 @@ export class Attempts {
    * boot, sessions of earlier boots cannot be recognised, so `again` is deferred until then. If too many calls are
    * deferred, the rest are dropped and the leader resends them.
    */
-  #isTold(execution: string, session: number, again: () => void): boolean {
+  #isAlreadyHandled(execution: string, session: number, again: () => void): boolean {
     const { outbox, isResumedWhole } = this.#options;
-    if (this.#running.has(execution) || this.#waiting.has(execution) || this.#left.has(execution)) return true;
+    if (this.#running.has(execution) || this.#waiting.has(execution) || this.#detached.has(execution)) return true;
     if (outbox.resendOutcome(execution)) return true;
     if (this.#firstSession === null) {
-      if (this.#early.length < QUEUE_MAX) this.#early.push(again);
+      if (this.#deferred.length < QUEUE_MAX) this.#deferred.push(again);
       return true;
     }
     if (session >= this.#firstSession) return false;
@@ -301,13 +302,13 @@ export class Attempts {
     if (typeof task === 'string') return this.#fail(item, task);
     this.#running.set(execution, { item, executor, startedAtMs });
     const elsewhere = executor.livesElsewhere === true ? { item } : {};
-    this.#options.writes.put(putMark({ execution, fence, startedAtMs, job, run, ...elsewhere }));
+    this.#options.writes.put(putStartRecord({ execution, fence, startedAtMs, job, run, ...elsewhere }));
     executor.start(task, (ending) => this.#context.self.send({ type: 'ended', execution, ending }));
   }
 
   /** Fails an attempt that cannot run on this node at all. `text` is a longer explanation for users. */
   #fail({ execution, job, run }: ExecuteItem, reason: string, text = reason): void {
-    const finish = impossibleFinish(execution, { reason, text }, this.#context.clock.now());
+    const finish = unrunnableFinish(execution, { reason, text }, this.#context.clock.now());
     logEnd(this.#context.log, finish, job, run);
     this.#options.outbox.owe(finish);
   }

@@ -15,14 +15,14 @@ export interface Stop {
 export const MEMORY_STOP: Stop = { outcome: 'failed', reason: 'memory limit', exitCode: 137, signal: null };
 
 /** The node stalled, and another node may be running the work by now. */
-export const SILENT_STOP: Stop = { outcome: 'cancelled', reason: 'the node was silent for too long' };
+export const NODE_STALLED_STOP: Stop = { outcome: 'cancelled', reason: 'the node was silent for too long' };
 
 export function timeLimitStop(timeoutMs: number): Stop {
   return { outcome: 'timed-out', reason: `time limit of ${timeoutMs} ms` };
 }
 
 /** Adds to a timeout the reason why the work never started. */
-export function heldStop(stop: Stop, reason: string): Stop {
+export function blockedStop(stop: Stop, reason: string): Stop {
   return { ...stop, reason: `${stop.reason}: ${reason}` };
 }
 
@@ -33,8 +33,8 @@ export function endingOf(
   mask: Mask = NO_MASK,
 ): Ending {
   const { reason, result = null } = end;
-  const said = { reason: mask.text(reason), result: result === null ? null : mask.json(result) };
-  return { exitCode: null, signal: null, ...end, ...said, output: tail.read(), outputBytes: tail.totalBytes };
+  const redacted = { reason: mask.text(reason), result: result === null ? null : mask.json(result) };
+  return { exitCode: null, signal: null, ...end, ...redacted, output: tail.read(), outputBytes: tail.totalBytes };
 }
 
 const NO_MASK = new Mask([]);

@@ -12,7 +12,7 @@
 import type { Actor, ActorContext, Reply } from '../actors/actor.ts';
 import { unreachable } from '../base/errors.ts';
 import { Attempts } from './attempts.ts';
-import type { ExecutorActorOptions, ExecutorAnswer, ExecutorMessage } from './executor-message.ts';
+import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from './executor-message.ts';
 import { type Load, Membership } from './membership.ts';
 import { Outbox } from './results/outbox.ts';
 import { WriteBehind } from './results/write-behind.ts';
@@ -21,35 +21,35 @@ const HEARTBEAT_MS = 1_000;
 
 export function createExecutorActor(
   options: ExecutorActorOptions,
-): (context: ActorContext<ExecutorMessage, ExecutorAnswer>) => Actor<ExecutorMessage, ExecutorAnswer> {
+): (context: ActorContext<ExecutorMessage, ExecutorReply>) => Actor<ExecutorMessage, ExecutorReply> {
   return (context) => new ExecutorActor(options, context);
 }
 
-class ExecutorActor implements Actor<ExecutorMessage, ExecutorAnswer> {
+class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
   readonly #options: ExecutorActorOptions;
-  readonly #context: ActorContext<ExecutorMessage, ExecutorAnswer>;
+  readonly #context: ActorContext<ExecutorMessage, ExecutorReply>;
   readonly #membership: Membership;
   readonly #outbox: Outbox;
   readonly #attempts: Attempts;
   readonly #writes: WriteBehind;
   /** Whether the leader has answered since the last tick. */
   #isAnswered = false;
-  #drainReplies: Reply<ExecutorAnswer>[] = [];
+  #drainReplies: Reply<ExecutorReply>[] = [];
 
-  constructor(options: ExecutorActorOptions, context: ActorContext<ExecutorMessage, ExecutorAnswer>) {
+  constructor(options: ExecutorActorOptions, context: ActorContext<ExecutorMessage, ExecutorReply>) {
     this.#options = options;
     this.#context = context;
-    this.#membership = new Membership(options, context, () => this.#isQuiet);
+    this.#membership = new Membership(options, context, () => this.#isIdle);
     this.#writes = new WriteBehind(options.storage, context);
     const shared = { ...options, context, writes: this.#writes };
     this.#outbox = new Outbox({ ...shared, leader: () => this.#membership.leader });
     this.#attempts = new Attempts({ ...shared, membership: this.#membership, outbox: this.#outbox });
     this.#outbox.takeOver(options.stored);
-    this.#report();
-    this.#tickLater();
+    this.#updateMetrics();
+    this.#scheduleTick();
   }
 
-  receive(message: ExecutorMessage, reply: Reply<ExecutorAnswer>): void {
+  receive(message: ExecutorMessage, reply: Reply<ExecutorReply>): void {
     switch (message.type) {
       case 'for-worker':
         return this.#options.toWorkers?.(message);
@@ -109,15 +109,15 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorAnswer> {
   }
 
   #onWelcome(message: Extract<ExecutorMessage, { type: 'welcome' }>): void {
-    const news = this.#membership.welcome(message);
-    if (news === 'new-session') this.#attempts.welcomed(message.session);
-    if (news === 'old') return;
+    const status = this.#membership.welcome(message);
+    if (status === 'new-session') this.#attempts.welcomed(message.session);
+    if (status === 'old') return;
     this.#isAnswered = true;
-    this.#sayKept();
+    this.#forwardLease();
     this.#attempts.startDue();
   }
 
-  #sayKept(): void {
+  #forwardLease(): void {
     const { keptUntilMs } = this.#membership;
     for (const executor of new Set(this.#options.executors.values())) executor.keptUntil?.(keptUntilMs);
   }
@@ -131,27 +131,27 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorAnswer> {
   }
 
   /** The timer slack lets the tick share a wake-up with the leader's beacon. */
-  #tickLater(): void {
+  #scheduleTick(): void {
     this.#context.after(HEARTBEAT_MS, { type: 'tick' }, HEARTBEAT_MS / 10);
   }
 
   #onTick(): void {
-    this.#tickLater();
+    this.#scheduleTick();
     this.#outbox.tidy();
     this.#attempts.releaseStored();
     this.#membership.lookAtRoom();
     if (!this.#membership.hasRoom) this.#attempts.refuseWaiting('storage-low', () => true);
     this.#membership.beat(this.#load);
     // If the leader answered, `#onWelcome` has already passed on the lease.
-    if (!this.#isAnswered) this.#sayKept();
+    if (!this.#isAnswered) this.#forwardLease();
     this.#isAnswered = false;
     this.#attempts.refuseOverdue();
     this.#outbox.send();
     this.#attempts.startDue();
-    this.#report();
+    this.#updateMetrics();
   }
 
-  #onDrain(reply: Reply<ExecutorAnswer>): void {
+  #onDrain(reply: Reply<ExecutorReply>): void {
     this.#membership.drain(this.#load);
     this.#drainReplies.push(reply);
     this.#attempts.refuseWaiting('draining', () => true);
@@ -167,7 +167,7 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorAnswer> {
   }
 
   /** True if there are no attempts and nothing is left to deliver. */
-  get #isQuiet(): boolean {
+  get #isIdle(): boolean {
     return this.#attempts.size === 0 && !this.#attempts.hasLeftWork && this.#outbox.owed === 0;
   }
 
@@ -176,7 +176,7 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorAnswer> {
     return { held, outbox: this.#outbox.size, isTriedAgain };
   }
 
-  #state(): ExecutorAnswer {
+  #state(): ExecutorReply {
     return {
       type: 'state',
       leader: this.#membership.leader,
@@ -189,7 +189,7 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorAnswer> {
     };
   }
 
-  #report(): void {
+  #updateMetrics(): void {
     const { metrics } = this.#context;
     const { slotsUsed } = this.#attempts;
     metrics.gauge('carillon_slots', slotsUsed, { state: 'used' });

@@ -9,8 +9,8 @@ import type {
   NodeFacts,
   OutputChunk,
   OutputStored,
-  PartAnswer,
-  PartQuestion,
+  PartRequest,
+  PartResponse,
   ToNode,
 } from './protocol.ts';
 import type { NodeStoreState } from './results/node-store.ts';
@@ -19,7 +19,7 @@ import type { TaskOptions } from './task-of-item.ts';
 export type ExecutorMessage =
   | ToNode
   | OutputStored
-  | PartQuestion
+  | PartRequest
   | ForWorker
   /** Stops starting attempts. Replies `drained` once nothing is running and all results are durable. */
   | { readonly type: 'drain' }
@@ -40,7 +40,7 @@ export type ExecutorMessage =
   | { readonly type: 'written'; readonly error: Error | null }
   | { readonly type: 'ended'; readonly execution: string; readonly ending: Ending };
 
-export type ExecutorAnswer =
+export type ExecutorReply =
   | { readonly type: 'drained' }
   /** `count` attempts were detached; `running` remain on the node. */
   | { readonly type: 'left-running'; readonly count: number; readonly running: number }
@@ -79,7 +79,7 @@ export interface ExecutorActorOptions
   readonly isResumedWhole?: () => boolean;
   /** Fire and forget, like all messages between nodes. */
   readonly toLeader: (leader: string, message: FromNode) => void;
-  readonly toServer: (server: string, message: OutputChunk | PartAnswer) => void;
+  readonly toServer: (server: string, message: OutputChunk | PartResponse) => void;
   /** IDs of the servers known to this node; never empty. */
   readonly servers: () => readonly string[];
   /** On a server: forwards messages to the workers that it proxies. */

@@ -8,7 +8,7 @@
  *
  * The dispatcher and the state machine decide where and when an attempt runs, and what follows it.
  */
-import type { ExecutionOutcome, SaidRetry } from '../jobs/execution.ts';
+import type { ExecutionOutcome, RetryHint } from '../jobs/execution.ts';
 import type { Json } from '../jobs/job.ts';
 import type { RunState } from '../jobs/run.ts';
 import type { WorkProgress } from '../jobs/work-progress.ts';
@@ -71,7 +71,7 @@ export interface Ending {
   readonly signal: string | null;
   /** JSON text of at most 64 KiB; null if there is no result or the attempt failed. */
   readonly result: string | null;
-  readonly retryInMs?: SaidRetry;
+  readonly retryInMs?: RetryHint;
   /** The tail of stdout and stderr, interleaved. */
   readonly output: Uint8Array;
   /** Total bytes written, including discarded ones. */
@@ -79,7 +79,7 @@ export interface Ending {
 }
 
 /** A request for a range of output that is still growing or is stored on its node. */
-export interface PartWanted {
+export interface OutputRange {
   readonly execution: string;
   /** Byte offset in the whole output. */
   readonly from: number;
@@ -97,12 +97,12 @@ export interface OutputPart {
   /** Which stream wrote which range, starting at `from`. Absent means `both`. */
   readonly streams?: readonly StreamChange[];
   /** The process that keeps the output open after the run's first process has exited. Older builds omit this. */
-  readonly waitsFor?: Holder;
+  readonly waitsFor?: OutputHolder;
   /** Absent if the job has reported none. */
   readonly progress?: WorkProgress;
 }
 
-export interface Holder {
+export interface OutputHolder {
   /** Program name; empty if the process has left the run and cannot be found. */
   readonly name: string;
   readonly pid: number | null;
@@ -129,7 +129,7 @@ export interface Executor {
   /**
    * Calls `answer` exactly once, with null if the execution is not running here and no output is kept from that offset.
    */
-  read?(wanted: PartWanted, answer: (part: OutputPart | null) => void): void;
+  read?(wanted: OutputRange, answer: (part: OutputPart | null) => void): void;
   /** Finds the runs that survived the node's restart. Called once, before any other method. */
   resume?(): Promise<readonly ResumedRun[]>;
   /** Signals that these outcomes are on disk or committed, so the executor can discard its copies. */

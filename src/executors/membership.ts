@@ -6,15 +6,15 @@
  *                                                     leave ──► left: the session closes before the process exits
  */
 import type { ActorContext, Reply } from '../actors/actor.ts';
-import { SleepWatch } from '../base/sleep-watch.ts';
+import { SuspendDetector } from '../base/sleep-watch.ts';
 import type { Shortage } from '../store/shortage.ts';
-import type { ExecutorActorOptions, ExecutorAnswer, ExecutorMessage } from './executor-message.ts';
+import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from './executor-message.ts';
 import type { NodeState, ToNode } from './protocol.ts';
 import { SessionLease } from './session-lease.ts';
 
-const LEAVE_AGAIN_MS = 200;
+const LEAVE_RESEND_MS = 200;
 /** After this the process exits anyway, and the leader lets the session expire. */
-const LEAVING_MS_MAX = 1_500;
+const LEAVE_TIMEOUT_MS = 1_500;
 
 /** The workload reported in heartbeats. */
 export interface Load {
@@ -27,27 +27,27 @@ export interface Load {
 
 export class Membership {
   readonly #options: ExecutorActorOptions;
-  readonly #context: ActorContext<ExecutorMessage, ExecutorAnswer>;
+  readonly #context: ActorContext<ExecutorMessage, ExecutorReply>;
   /** True if there are no attempts and nothing is left to deliver. */
-  readonly #isQuiet: () => boolean;
+  readonly #isIdle: () => boolean;
   readonly #lease: SessionLease;
-  readonly #sleep = new SleepWatch();
+  readonly #sleep = new SuspendDetector();
   #isDraining = false;
   #shortage: Shortage | null = null;
   #hasLeft = false;
   #hasAskedForSession = false;
   /** Monotonic deadline for resending `leave`; null when not leaving. */
   #leavingUntilMs: number | null = null;
-  #leaveReplies: Reply<ExecutorAnswer>[] = [];
+  #leaveReplies: Reply<ExecutorReply>[] = [];
 
   constructor(
     options: ExecutorActorOptions,
-    context: ActorContext<ExecutorMessage, ExecutorAnswer>,
-    isQuiet: () => boolean,
+    context: ActorContext<ExecutorMessage, ExecutorReply>,
+    isIdle: () => boolean,
   ) {
     this.#options = options;
     this.#context = context;
-    this.#isQuiet = isQuiet;
+    this.#isIdle = isIdle;
     this.#lease = new SessionLease({ boot: options.boot, leaseMs: options.leaseMs ?? 5_000 });
     this.lookAtRoom();
   }
@@ -86,18 +86,18 @@ export class Membership {
   }
 
   hear(leader: string, term: number): 'old' | 'same-leader' | 'new-leader' {
-    const news = this.#lease.hear(leader, term);
-    if (news === 'old') return news;
-    if (this.#lease.isHelloDue(this.#awakeMs())) this.#sayHello(leader);
-    if (news === 'new-leader') this.#sayLeave();
-    return news;
+    const status = this.#lease.hear(leader, term);
+    if (status === 'old') return status;
+    if (this.#lease.isHelloDue(this.#awakeMs())) this.#sendHello(leader);
+    if (status === 'new-leader') this.#sendLeave();
+    return status;
   }
 
   welcome(message: Extract<ToNode, { type: 'welcome' }>): ReturnType<SessionLease['welcome']> {
     this.#awakeMs();
-    const news = this.#lease.welcome(message);
-    if (news === 'new-session') this.#sayLeave();
-    return news;
+    const status = this.#lease.welcome(message);
+    if (status === 'new-session') this.#sendLeave();
+    return status;
   }
 
   /** Call periodically. */
@@ -111,7 +111,7 @@ export class Membership {
     const { node, boot } = this.#options;
     // Attempts that may be retried elsewhere need the freshest lease: it determines how long they can outlive the node.
     const isContent = this.#lease.isFresh(this.#awakeMs()) && !isTriedAgain;
-    const load = { session, held, outbox, ...(isContent ? { isContent } : this.#ability()) };
+    const load = { session, held, outbox, ...(isContent ? { isContent } : this.#availableExecutors()) };
     this.#options.toLeader(leader, { type: 'heartbeat', node, boot, ...load, ...this.#state() });
   }
 
@@ -122,11 +122,11 @@ export class Membership {
     this.beat(load);
   }
 
-  leave(reply: Reply<ExecutorAnswer>): void {
+  leave(reply: Reply<ExecutorReply>): void {
     this.#leaveReplies.push(reply);
     // If no session was requested, there is none to close.
     if (this.#hasLeft || !this.#hasAskedForSession) return this.#endLeaving(this.#hasLeft);
-    this.#leavingUntilMs ??= this.#context.clock.monotonic() + LEAVING_MS_MAX;
+    this.#leavingUntilMs ??= this.#context.clock.monotonic() + LEAVE_TIMEOUT_MS;
     this.leaveAgain();
   }
 
@@ -136,8 +136,8 @@ export class Membership {
       this.#context.log.warn('no leader confirmed that this node is leaving: it will be marked as failed');
       return this.#endLeaving(false);
     }
-    this.#sayLeave();
-    this.#context.after(LEAVE_AGAIN_MS, { type: 'leave-again' });
+    this.#sendLeave();
+    this.#context.after(LEAVE_RESEND_MS, { type: 'leave-again' });
   }
 
   left({ boot, session }: Extract<ToNode, { type: 'left' }>): void {
@@ -153,7 +153,7 @@ export class Membership {
     return clock.monotonic();
   }
 
-  #sayHello(leader: string): void {
+  #sendHello(leader: string): void {
     if (this.#hasLeft) return;
     const { node, boot, name, isServer, tags, slots, version, knownLevel, address } = this.#options;
     const { machine, outlivedMs, via } = this.#options;
@@ -164,10 +164,10 @@ export class Membership {
       ...(via === undefined ? {} : { via }),
     };
     const self = { node, boot, name, isServer, tags, slots, version, knownLevel, address, ...known };
-    this.#options.toLeader(leader, { type: 'hello', ...self, ...this.#state(), ...this.#ability() });
+    this.#options.toLeader(leader, { type: 'hello', ...self, ...this.#state(), ...this.#availableExecutors() });
   }
 
-  #ability(): Pick<NodeState, 'executors'> {
+  #availableExecutors(): Pick<NodeState, 'executors'> {
     return { executors: this.#options.executorsHere?.() ?? [...this.#options.executors.keys()] };
   }
 
@@ -178,10 +178,10 @@ export class Membership {
   }
 
   /** Sends `leave` only while idle: attempts that arrived after the drain must first be refused and acknowledged. */
-  #sayLeave(): void {
+  #sendLeave(): void {
     const { leader, session } = this.#lease;
     if (this.#leavingUntilMs === null || leader === null || session === null) return;
-    if (!this.#isDraining || !this.#isQuiet()) return;
+    if (!this.#isDraining || !this.#isIdle()) return;
     const { node, boot } = this.#options;
     this.#options.toLeader(leader, { type: 'leave', node, boot, session });
   }

@@ -6,7 +6,7 @@ import { crc32Of } from '../base/hash.ts';
 import type { Finish } from '../jobs/execution.ts';
 import type { MachineStart } from '../jobs/machine-start.ts';
 import type { Shortage } from '../store/shortage.ts';
-import type { OutputPart, PartWanted, Task } from './executor.ts';
+import type { OutputPart, OutputRange, Task } from './executor.ts';
 
 export type { Finish };
 
@@ -140,7 +140,7 @@ export function outputMessage(execution: string, bytes: Uint8Array): OutputChunk
 }
 
 /** Verifies the length and checksum. */
-export function isWhole({ totalBytes, crc, bytes }: Omit<OutputChunk, 'type'>): boolean {
+export function isIntact({ totalBytes, crc, bytes }: Omit<OutputChunk, 'type'>): boolean {
   return bytes.length === totalBytes && crc32Of(bytes) === crc;
 }
 
@@ -152,7 +152,7 @@ export interface OutputStored {
 }
 
 /** Server to node, on behalf of a client that is following live output. */
-export interface PartQuestion extends PartWanted {
+export interface PartRequest extends OutputRange {
   readonly type: 'part-wanted';
   readonly server: string;
   /** Request ID, echoed in the response. */
@@ -164,7 +164,7 @@ export interface ForWorker {
   readonly type: 'for-worker';
   /** The node ID under which the cluster knows the worker. */
   readonly worker: string;
-  readonly message: ToNode | OutputStored | PartQuestion;
+  readonly message: ToNode | OutputStored | PartRequest;
 }
 
 /** Addresses a message to a node, wrapping it for the proxy server `via` if there is one. */
@@ -178,7 +178,7 @@ export function addressed<Message extends ForWorker['message']>(
 }
 
 /** Node to server. */
-export interface PartAnswer extends OutputPart {
+export interface PartResponse extends OutputPart {
   readonly type: 'part';
   readonly question: number;
   /** False if the execution is not running on the node and no output is kept from the requested offset. */
@@ -186,7 +186,7 @@ export interface PartAnswer extends OutputPart {
 }
 
 /** Between the output actors of two servers. */
-export type BetweenOutputs =
+export type OutputPeerMessage =
   /** The receiver sends the tail, or `output-missing` if it has not received it within `waitMs`. */
   | { readonly type: 'output-wanted'; readonly execution: string; readonly waitMs: number }
   | { readonly type: 'output-missing'; readonly execution: string }

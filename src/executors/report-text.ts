@@ -10,40 +10,40 @@
 import { nearestName } from '../base/nearest-name.ts';
 import { isJson } from '../base/text.ts';
 import { REASON_CHARACTERS_MAX } from '../jobs/execution.ts';
-import { readSaidRetry } from '../jobs/retry.ts';
+import { readRetryHint } from '../jobs/retry.ts';
 import { progressOf, type WorkProgress } from '../jobs/work-progress.ts';
 import type { Ending } from './executor.ts';
-import { keepResult, keepWrittenResult } from './result-limits.ts';
+import { keepRawResult, keepResult } from './result-limits.ts';
 
-const WORDS = ['progress', 'result', 'error', 'retry'] as const;
-type Word = (typeof WORDS)[number];
+const KEYS = ['progress', 'result', 'error', 'retry'] as const;
+type Key = (typeof KEYS)[number];
 /** `ignored` is the first line that belongs to no key. */
-export type Report = Readonly<Partial<Record<Word | 'ignored', string>>>;
+export type Report = Readonly<Partial<Record<Key | 'ignored', string>>>;
 
-const WORD = /^(progress|result|error|retry)=/;
-const NEXT_WORD = /^(?=(?:progress|result|error|retry)=)/m;
+const KEY_LINE = /^(progress|result|error|retry)=/;
+const NEXT_KEY = /^(?=(?:progress|result|error|retry)=)/m;
 const IGNORED_CHARACTERS_MAX = 80;
 
 export function readReport(text: string): Report {
-  const parts = text.split(NEXT_WORD).map((part) => {
+  const parts = text.split(NEXT_KEY).map((part) => {
     const at = part.indexOf('=');
     return [part.slice(0, at), part.slice(at + 1).trim()] as const;
   });
   const ignored = ignoredLine(text);
-  const said = Object.fromEntries(parts.filter(([word]) => WORDS.some((known) => known === word)));
+  const said = Object.fromEntries(parts.filter(([key]) => KEYS.some((known) => known === key)));
   return { ...said, ...(ignored === undefined ? {} : { ignored }) };
 }
 
 /** Finds the first stray line. Results and errors may span lines, unless a line looks like a misspelled key. */
 function ignoredLine(text: string): string | undefined {
-  let word: string | undefined;
+  let key: string | undefined;
   return text.split('\n').find((line) => {
-    const next = WORD.exec(line)?.[1];
-    word = next ?? word;
+    const next = KEY_LINE.exec(line)?.[1];
+    key = next ?? key;
     if (next !== undefined || line.trim() === '') return false;
     const written = /^([\w-]+)\s*=/.exec(line)?.[1];
-    const isTypo = written !== undefined && nearestName(written, WORDS) !== undefined;
-    return isTypo || (word !== 'result' && word !== 'error');
+    const isTypo = written !== undefined && nearestName(written, KEYS) !== undefined;
+    return isTypo || (key !== 'result' && key !== 'error');
   });
 }
 
@@ -67,12 +67,12 @@ export function reportedEnd(
 
 function reportedResult({ result }: Report) {
   if (result === undefined) return { said: {}, note: '' };
-  const { note, ...said } = isJson(result) ? keepWrittenResult(result) : keepResult(() => JSON.stringify(result));
+  const { note, ...said } = isJson(result) ? keepRawResult(result) : keepResult(() => JSON.stringify(result));
   return { said, note };
 }
 
 function reportedFailure({ error = '', retry }: Report) {
-  const retryInMs = readSaidRetry(retry);
+  const retryInMs = readRetryHint(retry);
   const isUnclear = retry !== undefined && retryInMs === undefined;
   return {
     said: {
@@ -85,6 +85,6 @@ function reportedFailure({ error = '', retry }: Report) {
 
 function ignoredNote({ ignored }: Report): string {
   if (ignored === undefined) return '';
-  const words = WORDS.map((word) => `${word}=`).join(', ');
-  return `carillon: ignored a line in the report: ${ignored.trim().slice(0, IGNORED_CHARACTERS_MAX)}: it must start with one of ${words}\n`;
+  const keys = KEYS.map((key) => `${key}=`).join(', ');
+  return `carillon: ignored a line in the report: ${ignored.trim().slice(0, IGNORED_CHARACTERS_MAX)}: it must start with one of ${keys}\n`;
 }

@@ -23,20 +23,20 @@ export function keepResult(write: () => string | undefined): KeptResult {
   try {
     result = write();
   } catch (error) {
-    return leftOut('result not JSON', messageOf(error));
+    return omittedResult('result not JSON', messageOf(error));
   }
-  if (result === undefined) return leftOut('result not JSON', 'it has no JSON form');
+  if (result === undefined) return omittedResult('result not JSON', 'it has no JSON form');
   const bytes = Buffer.byteLength(result);
   if (bytes > RESULT_BYTES_MAX)
-    return leftOut('result too large', `it has ${bytes} bytes of JSON, at most ${RESULT_BYTES_MAX} are kept`);
+    return omittedResult('result too large', `it has ${bytes} bytes of JSON, at most ${RESULT_BYTES_MAX} are kept`);
   const depth = depthOfJson(result);
   if (depth > JSON_DEPTH_MAX)
-    return leftOut('result too deep', `it is nested ${depth} levels deep, at most ${JSON_DEPTH_MAX} are kept`);
+    return omittedResult('result too deep', `it is nested ${depth} levels deep, at most ${JSON_DEPTH_MAX} are kept`);
   return { result, reason: '', note: '' };
 }
 
 /** Lets a function return JSON text as its result, because `JSON.parse` would round large numbers. */
-export class WrittenResult {
+export class RawJsonResult {
   readonly text: string;
 
   constructor(text: string) {
@@ -45,13 +45,13 @@ export class WrittenResult {
 }
 
 /** Like `keepResult`, for existing JSON text. Preserves large numbers. */
-export function keepWrittenResult(text: string): KeptResult {
+export function keepRawResult(text: string): KeptResult {
   return keepResult(() => {
     JSON.parse(text);
     return compactJson(text);
   });
 }
 
-export function leftOut(reason: string, why: string): KeptResult {
+export function omittedResult(reason: string, why: string): KeptResult {
   return { result: null, reason, note: `carillon: the result is left out: ${why}\n` };
 }

@@ -11,7 +11,7 @@ import type { ToNode } from './protocol.ts';
 /**
  * Fraction of the lease during which it counts as fresh. With the default of 5 s, every other heartbeat is answered.
  */
-const YOUNG_SHARE = 0.3;
+const FRESH_FRACTION = 0.3;
 
 export class SessionLease {
   readonly #boot: number;
@@ -46,7 +46,7 @@ export class SessionLease {
     return this.#welcomedBy !== this.#leader || !this.mayStart(nowMs);
   }
 
-  /** Call with the value from `SleepWatch` before querying the lease. */
+  /** Call with the value from `SuspendDetector` before querying the lease. */
   noteWakeUp(awakeSinceMs: number): void {
     this.#awakeSinceMs = awakeSinceMs;
     if (this.#answeredMs <= awakeSinceMs) this.#forgetAnswers();
@@ -54,7 +54,7 @@ export class SessionLease {
 
   /** True if the lease is fresh enough to wait a second or two for the next response, even if one gets lost. */
   isFresh(nowMs: number): boolean {
-    return this.#welcomedBy === this.#leader && nowMs - this.#answeredMs <= YOUNG_SHARE * this.#leaseMs;
+    return this.#welcomedBy === this.#leader && nowMs - this.#answeredMs <= FRESH_FRACTION * this.#leaseMs;
   }
 
   mayStart(nowMs: number): boolean {

@@ -22,12 +22,12 @@ export function changesWithin(changes: readonly StreamChange[], from: number, to
   const first = Math.max(
     0,
     // Most readers are near the end.
-    changes.findLastIndex(([place]) => place <= from),
+    changes.findLastIndex(([offset]) => offset <= from),
   );
   const found: StreamChange[] = [];
-  for (const [place, stream] of changes.slice(first)) {
-    if (place >= to) break;
-    found.push([Math.max(place, from), stream]);
+  for (const [offset, stream] of changes.slice(first)) {
+    if (offset >= to) break;
+    found.push([Math.max(offset, from), stream]);
   }
   return found;
 }

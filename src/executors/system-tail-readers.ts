@@ -1,22 +1,22 @@
 import type { WorkProgress } from '../jobs/work-progress.ts';
-import type { OutputPart, PartWanted } from './executor.ts';
+import type { OutputPart, OutputRange } from './executor.ts';
 
 /** Output written within this interval is sent to a reader in one response. */
-const LOOK_MS = 50;
+const POLL_MS = 50;
 /** Further readers get an immediate response with whatever is available. */
 const WAITING_MAX = 1_000;
 /** Minimum interval between responses that carry only progress. */
 const PROGRESS_MS = 1_000;
 
-export interface GrowingOutput {
+export interface LiveOutput {
   readonly totalBytes: number;
   readonly progress: WorkProgress | null;
   readFrom(from: number, bytesMax: number): OutputPart | Promise<OutputPart>;
 }
 
 interface Waiting {
-  readonly wanted: PartWanted;
-  readonly output: GrowingOutput;
+  readonly wanted: OutputRange;
+  readonly output: LiveOutput;
   /** Progress at the time of the request. */
   readonly progress: WorkProgress | null;
   readonly progressFromMs: number;
@@ -30,15 +30,15 @@ interface Waiting {
  */
 export class TailReaders {
   /** Returns the output of a running execution. */
-  readonly #outputOf: (execution: string) => GrowingOutput | undefined;
+  readonly #outputOf: (execution: string) => LiveOutput | undefined;
   readonly #waiting = new Set<Waiting>();
   #timer: NodeJS.Timeout | null = null;
 
-  constructor(outputOf: (execution: string) => GrowingOutput | undefined) {
+  constructor(outputOf: (execution: string) => LiveOutput | undefined) {
     this.#outputOf = outputOf;
   }
 
-  read(wanted: PartWanted, answer: (part: OutputPart | null) => void): void {
+  read(wanted: OutputRange, answer: (part: OutputPart | null) => void): void {
     const output = this.#outputOf(wanted.execution);
     if (output === undefined) return answer(null);
     const { progress } = output;
@@ -46,26 +46,26 @@ export class TailReaders {
     const times = { progressFromMs: nowMs + PROGRESS_MS, untilMs: nowMs + wanted.waitMs };
     const waiting = { wanted, output, progress, ...times, answer };
     const isFull = output.totalBytes - wanted.from >= wanted.bytesMax;
-    if (isFull || wanted.waitMs <= 0 || this.#waiting.size >= WAITING_MAX) return answerNow(waiting);
+    if (isFull || wanted.waitMs <= 0 || this.#waiting.size >= WAITING_MAX) return respond(waiting);
     this.#waiting.add(waiting);
-    this.#timer ??= setTimeout(() => this.#look(), LOOK_MS);
+    this.#timer ??= setTimeout(() => this.#poll(), POLL_MS);
   }
 
-  #look(): void {
+  #poll(): void {
     const nowMs = performance.now();
     for (const waiting of this.#waiting) {
       const { wanted, output, progress, progressFromMs, untilMs } = waiting;
       const isOver = this.#outputOf(wanted.execution) !== output;
-      const hasNews = output.totalBytes > wanted.from || (output.progress !== progress && nowMs >= progressFromMs);
-      if (!hasNews && !isOver && nowMs < untilMs) continue;
+      const hasUpdate = output.totalBytes > wanted.from || (output.progress !== progress && nowMs >= progressFromMs);
+      if (!hasUpdate && !isOver && nowMs < untilMs) continue;
       this.#waiting.delete(waiting);
-      answerNow(waiting);
+      respond(waiting);
     }
-    this.#timer = this.#waiting.size === 0 ? null : setTimeout(() => this.#look(), LOOK_MS);
+    this.#timer = this.#waiting.size === 0 ? null : setTimeout(() => this.#poll(), POLL_MS);
   }
 }
 
-function answerNow({ wanted, output, answer }: Waiting): void {
+function respond({ wanted, output, answer }: Waiting): void {
   void Promise.resolve(output.readFrom(wanted.from, wanted.bytesMax)).then((part) => {
     const { progress } = output;
     answer(progress === null ? part : { ...part, progress });

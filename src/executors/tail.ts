@@ -63,12 +63,12 @@ export class Tail {
     const oldest = this.#totalBytes - Math.min(this.#keptBytes, this.#bytesMax);
     const start = Math.min(Math.max(from, oldest), this.#totalBytes);
     const wanted: Uint8Array[] = [];
-    let place = this.#totalBytes - this.#keptBytes;
+    let offset = this.#totalBytes - this.#keptBytes;
     for (const chunk of this.#chunks) {
-      if (place >= start + bytesMax) break;
-      if (place + chunk.length > start)
-        wanted.push(chunk.subarray(Math.max(0, start - place), start + bytesMax - place));
-      place += chunk.length;
+      if (offset >= start + bytesMax) break;
+      if (offset + chunk.length > start)
+        wanted.push(chunk.subarray(Math.max(0, start - offset), start + bytesMax - offset));
+      offset += chunk.length;
     }
     return { from: start, bytes: Buffer.concat(wanted), writtenBytes: this.#totalBytes };
   }

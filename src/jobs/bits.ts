@@ -24,26 +24,26 @@ export function countBits(bits: number): number {
 }
 
 /** A set of the numbers 0 to 59, split over two integers. */
-export interface Sixty {
+export interface BitSet60 {
   /** Members 0 to 29. */
   readonly low: number;
   /** Members 30 to 59: bit n represents 30 + n. */
   readonly high: number;
 }
 
-export function nextOfSixty(set: Sixty, from: number): number {
+export function nextBit60(set: BitSet60, from: number): number {
   const low = from < 30 ? nextBit(set.low, from) : -1;
   if (low >= 0) return low;
   const high = nextBit(set.high, Math.max(0, from - 30));
   return high < 0 ? -1 : high + 30;
 }
 
-export function previousOfSixty(set: Sixty, to: number): number {
+export function previousBit60(set: BitSet60, to: number): number {
   const high = to < 30 ? -1 : previousBit(set.high, to - 30);
   return high >= 0 ? high + 30 : previousBit(set.low, Math.min(to, 29));
 }
 
 /** Counts the members below `limit`. */
-export function countOfSixty(set: Sixty, limit: number): number {
+export function countBits60(set: BitSet60, limit: number): number {
   return countBits(bitsBelow(set.low, limit)) + countBits(bitsBelow(set.high, limit - 30));
 }

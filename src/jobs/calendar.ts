@@ -10,7 +10,7 @@
  *   open 2026-12-19                   an exception that overrides all other entries
  *   2026-12-25 # Christmas Day        a comment, which may also be on its own line
  */
-import type { Fault } from '../base/errors.ts';
+import type { ValidationError } from '../base/errors.ts';
 import { Heap } from '../base/heap.ts';
 import { DAY_SECONDS, dateOf, dayNumberOf, daysInMonth, WEEKDAYS, weekdayOf } from './civil-date.ts';
 import { parseInstant } from './instant.ts';
@@ -23,7 +23,7 @@ const DAYS_MAX = 3_660;
 const LENGTH_MAX = 200;
 /** Across all closures, counting repeats. Parsing a calendar blocks the server, so its cost must be bounded. */
 const ALL_DAYS_MAX = 100_000;
-export const CLOSURE =
+export const CLOSURE_SYNTAX =
   'such as 2026-12-25, 2026-12-24..2026-12-31, 12-25 (each year), sat, mon-fri 18:00-24:00, or open 2026-12-19';
 
 /** A half-open range of seconds within a day. */
@@ -39,30 +39,30 @@ export interface Calendar {
   readonly isNeverOpen: boolean;
 }
 
-const FORM =
+const CLOSURE_PATTERN =
   /^(open\s+)?(?:(?<day>(?:\d{4}-)?\d\d-\d\d)(?:\.\.(?<lastDay>(?:\d{4}-)?\d\d-\d\d))?|(?<weekdays>[a-z]{3,9}(?:-[a-z]{3,9})?(?:\s*,\s*[a-z]{3,9}(?:-[a-z]{3,9})?)*))(?:\s+(?<from>\d\d?:\d\d)-(?<to>\d\d?:\d\d)(?:\s+(?<offset>Z|[+-]\d\d:\d\d))?)?$/i;
 
 const WEEKDAY = /^(mon|tues?|wed(nes)?|thu(rs?)?|fri|sat(ur)?|sun)(days?)?$/i;
-const NO_CLOSURE = 'is not a day or a time range';
+const INVALID_CLOSURE = 'is not a day or a time range';
 
 /** Stops at the first invalid closure and reports it as a validation error. */
-export function readCalendar(closures: readonly string[], faults: Fault[] = []): Calendar {
+export function readCalendar(closures: readonly string[], faults: ValidationError[] = []): Calendar {
   const closed = new Map<string | number, readonly Hours[]>();
   const open = new Set<string | number>();
   const fixed: Hours[] = [];
   let allDays = 0;
-  for (const [place, text] of closures.entries()) {
+  for (const [index, text] of closures.entries()) {
     if (text.startsWith('#') && text.length <= LENGTH_MAX) continue;
-    const read = text.length > LENGTH_MAX ? NO_CLOSURE : readClosure(text);
+    const read = text.length > LENGTH_MAX ? INVALID_CLOSURE : readClosure(text);
     if (typeof read === 'string') {
       const value = text.slice(0, LENGTH_MAX);
-      faults.push({ field: `closed.${place}`, value, allowed: CLOSURE, message: read });
+      faults.push({ field: `closed.${index}`, value, allowed: CLOSURE_SYNTAX, message: read });
       break;
     }
     allDays += read.parts.length;
     if (allDays > ALL_DAYS_MAX) {
       const message = 'makes the calendar exceed its limit on days';
-      faults.push({ field: `closed.${place}`, value: text, allowed: `${ALL_DAYS_MAX} days in all closures`, message });
+      faults.push({ field: `closed.${index}`, value: text, allowed: `${ALL_DAYS_MAX} days in all closures`, message });
       break;
     }
     for (const [day, hours] of read.parts) {
@@ -105,8 +105,8 @@ function isWholeDay([from, to]: Hours): boolean {
 
 /** Returns an error message if the closure is invalid. */
 function readClosure(text: string) {
-  const match = FORM.exec(text.replace(/\s*#.*$/, '').trim());
-  if (match === null) return NO_CLOSURE;
+  const match = CLOSURE_PATTERN.exec(text.replace(/\s*#.*$/, '').trim());
+  if (match === null) return INVALID_CLOSURE;
   const { day = '', lastDay = day, weekdays = '', from = '00:00', to = '24:00', offset } = match.groups ?? {};
   const days = day === '' ? weekdaysIn(weekdays) : datesFrom(day, lastDay);
   if (typeof days === 'string') return days;
@@ -115,11 +115,11 @@ function readClosure(text: string) {
   // Recurring days do not map to fixed instants.
   if (offset !== undefined && typeof days[0] !== 'number') return 'has an offset, which needs a date with its year';
   if (offset !== undefined && epochAt(offset) === undefined) return 'has an invalid UTC offset';
-  const [begin, end] = [secondOf(from), secondOf(to)];
-  if (!(begin < DAY_SECONDS && end <= DAY_SECONDS)) return 'has an invalid time of day';
-  if (begin === end) return 'has an empty time range';
-  const parts = days.map((one): readonly [string | number, Hours] => [one, [begin, begin < end ? end : DAY_SECONDS]]);
-  if (begin < end || end === 0) return { parts, isOpen, offset };
+  const [start, end] = [secondOf(from), secondOf(to)];
+  if (!(start < DAY_SECONDS && end <= DAY_SECONDS)) return 'has an invalid time of day';
+  if (start === end) return 'has an empty time range';
+  const parts = days.map((one): readonly [string | number, Hours] => [one, [start, start < end ? end : DAY_SECONDS]]);
+  if (start < end || end === 0) return { parts, isOpen, offset };
   // The day after 02-28 depends on the year.
   if (day.length === 5) return 'passes midnight on days without a year: write a line for each day';
   return { parts: [...parts, ...days.map((one) => [dayAfter(one), [0, end]] as const)], isOpen, offset };
@@ -135,7 +135,7 @@ function weekdaysIn(list: string): readonly string[] | string {
     const [first = '', last = first] = span.trim().split('-');
     return weekdaysFrom(first, last);
   });
-  return spans.some((span) => span.length === 0) ? NO_CLOSURE : [...new Set(spans.flat())];
+  return spans.some((span) => span.length === 0) ? INVALID_CLOSURE : [...new Set(spans.flat())];
 }
 
 function secondOf(time: string): number {
@@ -180,7 +180,7 @@ function monthDay(number: number): string {
 }
 
 /** Returns the closed hours of a day, given as a day number since 1970. */
-export function hoursOn(calendar: Calendar, day: number): readonly Hours[] {
+export function closedHoursOn(calendar: Calendar, day: number): readonly Hours[] {
   return isOpenOn(calendar, day) ? [] : keysOf(day).flatMap((key) => calendar.closed.get(key) ?? []);
 }
 

@@ -19,12 +19,12 @@ export interface Caller {
 }
 
 /** A row that records who changed it. `by` is absent for changes by the cluster itself, and below feature level 7. */
-export interface Signed {
+export interface Attributed {
   readonly by?: Caller;
 }
 
 /** Formats a caller as `ann@laptop (10.0.0.7)` or `ann@laptop with token deploy (10.0.0.7)`. */
-export function callerText({ door, name: given, token, account, address, behind }: Caller): string {
+export function formatCaller({ door, name: given, token, account, address, behind }: Caller): string {
   const name = token === undefined ? given : `${given === undefined ? '' : `${given} with `}token ${token}`;
   const through = [behind, address].filter((one) => one !== undefined).join(' through ') || undefined;
   const where = door === 'nats' ? `NATS${account === undefined ? '' : ` account ${account}`}` : through;
@@ -33,6 +33,6 @@ export function callerText({ door, name: given, token, account, address, behind 
 }
 
 /** Returns a suffix such as ` by ann@laptop (10.0.0.7)`, or '' if the caller is unknown. */
-export function byWhom(caller: Caller | undefined): string {
-  return caller === undefined ? '' : ` by ${callerText(caller)}`;
+export function byCallerSuffix(caller: Caller | undefined): string {
+  return caller === undefined ? '' : ` by ${formatCaller(caller)}`;
 }

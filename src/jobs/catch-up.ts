@@ -10,15 +10,15 @@
  * override this with `catch_up`, to run none of the older times or all of them.
  */
 import type { FireReason } from './fire.ts';
-import { isOneAtATime, type Job, standsInLine } from './job.ts';
+import { forbidsOverlap, type Job, queuesAllRuns } from './job.ts';
 import { countInstants, nextInstant, previousInstant, type ScheduleContext } from './next.ts';
 import type { Schedule } from './schedule.ts';
-import { type Stretch, stretchesOf, type Timeline, verdictAt } from './timeline.ts';
+import { type Timeline, type TimelinePeriod, timelinePeriods, verdictAt } from './timeline.ts';
 
 /** Every overdue time within this window gets its own run. By default, at most one older time does. */
 export const CATCH_UP_WINDOW_MS = 60_000;
 /** The search for the next time gives up after this many consecutive closed periods, or after 40 closed years. */
-const STRETCHES_MAX = 2_000;
+const CLOSED_PERIODS_MAX = 2_000;
 const CLOSED_MS_MAX = 40 * 366 * 86_400_000;
 /** Approximate cap on the items in one plan. A calendar that closes every other hour yields thousands per year. */
 const ITEMS_MAX = 100;
@@ -28,7 +28,7 @@ const CAUGHT_UP_MAX = 1_000;
 /** Overdue times become due together, so all but the first overlap with an active run. */
 export function catchUpWarnings(job: Job): readonly string[] {
   const { name, catchUp, concurrency } = job;
-  if (catchUp !== 'all' || !(isOneAtATime(job) || standsInLine(job))) return [];
+  if (catchUp !== 'all' || !(forbidsOverlap(job) || queuesAllRuns(job))) return [];
   const end = concurrency === 'replace' ? 'only the newest old time runs to its end' : 'most old times are skipped';
   const remedy = `carillon job backfill ${name} --from 24h --missing --skipped`;
   return [`catch_up: all with concurrency: ${concurrency}: ${end}; ${remedy} runs them one after another`];
@@ -37,13 +37,13 @@ export function catchUpWarnings(job: Job): readonly string[] {
 export type CatchUp = Pick<Job, 'catchUp' | 'catchUpWithinMs'>;
 
 /** A schedule together with the context needed to compute its times. */
-export interface NamedTimes {
+export interface ScheduleInContext {
   readonly schedule: Schedule;
   readonly context: ScheduleContext;
 }
 
 /** Everything needed to compute a job's next scheduled times. */
-export interface FireSource extends NamedTimes, Timeline {
+export interface FireSource extends ScheduleInContext, Timeline {
   /** The last scheduled time that has an outcome, or the start of this generation. */
   readonly cursorMs: number;
 }
@@ -74,27 +74,27 @@ interface PlanRequest extends FireSource {
  */
 export function planFires(request: PlanRequest): readonly PlannedFire[] {
   const { schedule, context, cursorMs, nowMs, max, missedReason = 'window-passed' } = request;
-  const stretches = stretchesOf(request, cursorMs, nowMs);
+  const periods = timelinePeriods(request, cursorMs, nowMs);
   const missedUntilMs = lastMissedMs(
     request,
-    stretches.filter(({ verdict }) => verdict === 'runs'),
+    periods.filter(({ verdict }) => verdict === 'runs'),
   );
   const items: PlannedFire[] = [];
   let runs = 0;
-  for (const { fromMs, toMs, verdict } of stretches) {
+  for (const { fromMs, toMs, verdict } of periods) {
     if (items.length >= ITEMS_MAX) return items;
     if (verdict !== 'runs') {
-      append(items, together(request, fromMs, toMs, verdict === 'restored' ? 'missed' : 'skipped', verdict));
+      append(items, planRange(request, fromMs, toMs, verdict === 'restored' ? 'missed' : 'skipped', verdict));
       continue;
     }
     const runFromMs = Math.min(toMs, Math.max(fromMs, missedUntilMs));
-    items.push(...together(request, fromMs, runFromMs, 'missed', missedReason));
-    let nominalMs = nextInstant(schedule, context, runFromMs);
-    while (nominalMs !== null && nominalMs <= toMs) {
+    items.push(...planRange(request, fromMs, runFromMs, 'missed', missedReason));
+    let scheduledMs = nextInstant(schedule, context, runFromMs);
+    while (scheduledMs !== null && scheduledMs <= toMs) {
       if (runs === max) return items;
-      items.push({ plan: 'run', reason: '', firstMs: nominalMs, lastMs: nominalMs, count: 1 });
+      items.push({ plan: 'run', reason: '', firstMs: scheduledMs, lastMs: scheduledMs, count: 1 });
       runs += 1;
-      nominalMs = nextInstant(schedule, context, nominalMs);
+      scheduledMs = nextInstant(schedule, context, scheduledMs);
     }
   }
   return items;
@@ -112,7 +112,7 @@ function append(items: PlannedFire[], [added]: readonly PlannedFire[]): void {
 }
 
 /** Returns the catch-up cutoff: times up to it are missed, and later times within the `open` periods run. */
-function lastMissedMs(request: PlanRequest, open: readonly Stretch[]): number {
+function lastMissedMs(request: PlanRequest, open: readonly TimelinePeriod[]): number {
   const { nowMs, windowMs, catchUp } = request;
   const windowFromMs = nowMs - windowMs - 1;
   if (catchUp?.catchUp === 'none') return windowFromMs;
@@ -124,7 +124,7 @@ function lastMissedMs(request: PlanRequest, open: readonly Stretch[]): number {
 /** The cutoff for `catch_up: all`: within `catch_up_within`, with at most `CAUGHT_UP_MAX` runs before the window. */
 function allFromMs(
   request: PlanRequest,
-  open: readonly Stretch[],
+  open: readonly TimelinePeriod[],
   windowFromMs: number,
   { catchUpWithinMs }: CatchUp,
 ): number {
@@ -157,7 +157,7 @@ export function nextDue(source: FireSource): number | null {
   if (pausedUntilMs === Number.POSITIVE_INFINITY) return null;
   let atMs = nextInstant(schedule, context, cursorMs);
   let closedFromMs = Number.POSITIVE_INFINITY;
-  for (let looks = 0; atMs !== null && looks < STRETCHES_MAX; looks += 1) {
+  for (let steps = 0; atMs !== null && steps < CLOSED_PERIODS_MAX; steps += 1) {
     const { verdict, untilMs } = verdictAt(source, atMs);
     if (verdict === 'runs') return atMs;
     if (verdict === 'calendar') closedFromMs = Math.min(closedFromMs, atMs);
@@ -167,12 +167,12 @@ export function nextDue(source: FireSource): number | null {
   return null;
 }
 
-function countIn({ schedule, context }: NamedTimes, fromMs: number, toMs: number) {
+function countIn({ schedule, context }: ScheduleInContext, fromMs: number, toMs: number) {
   return countInstants(schedule, context, fromMs, toMs);
 }
 
-function together(
-  source: NamedTimes,
+function planRange(
+  source: ScheduleInContext,
   fromMs: number,
   toMs: number,
   plan: 'missed' | 'skipped',
@@ -199,7 +199,7 @@ export function decidedUntilMs({ schedule, context, cursorMs }: FireSource, open
   return isAfterNearer ? afterMs : cursorMs;
 }
 
-interface Left {
+interface RemainingRuns {
   readonly fromMs: number;
   readonly toMs: number;
   /** The number of runs still allowed after `fromMs`; may be infinite. */
@@ -207,7 +207,7 @@ interface Left {
 }
 
 /** Returns the time (at most `toMs`) at which `max_runs` ends the schedule. Bisects, so it counts about 40 times. */
-export function lastRunMs(source: FireSource, { fromMs, toMs, runs }: Left): number {
+export function lastRunMs(source: FireSource, { fromMs, toMs, runs }: RemainingRuns): number {
   const isEnough = (untilMs: number) => countRuns(source, fromMs, untilMs) <= runs;
   if (runs === Number.POSITIVE_INFINITY || toMs <= fromMs || isEnough(toMs)) return toMs;
   let [low, high] = [fromMs, toMs];
@@ -221,7 +221,7 @@ export function lastRunMs(source: FireSource, { fromMs, toMs, runs }: Left): num
 
 function countRuns(source: FireSource, fromMs: number, toMs: number): number {
   const { schedule, context } = source;
-  return stretchesOf(source, fromMs, toMs)
+  return timelinePeriods(source, fromMs, toMs)
     .filter(({ verdict }) => verdict === 'runs')
-    .reduce((sum, stretch) => sum + countInstants(schedule, context, stretch.fromMs, stretch.toMs).count, 0);
+    .reduce((sum, period) => sum + countInstants(schedule, context, period.fromMs, period.toMs).count, 0);
 }

@@ -1,15 +1,15 @@
 /** Cross-checks our cron parser: the cron-parser package must read the normalised expression the same way. */
 import { type CronExpression, CronExpressionParser } from 'cron-parser';
-import { type Fault, messageOf } from '../base/errors.ts';
-import type { CronLine } from './month-days.ts';
+import { messageOf, type ValidationError } from '../base/errors.ts';
+import type { Cron } from './month-days.ts';
 
 /**
  * Used only during request validation. cron-parser throws on dates that do not exist, but that is not an error here:
  * such an expression is accepted and never fires.
  */
-export function checkCronLine(line: CronLine): Fault | undefined {
+export function checkCronLine(line: Cron): ValidationError | undefined {
   let read: CronExpression;
-  const plain = plainLine(line);
+  const plain = simplifyCron(line);
   try {
     // A fixed date keeps the result independent of the clock.
     read = CronExpressionParser.parse(plain.text, { tz: 'UTC', currentDate: 0 });
@@ -24,18 +24,18 @@ export function checkCronLine(line: CronLine): Fault | undefined {
 }
 
 /** Drops what cron-parser does not support: the year, and both day fields if they use `L`, `W`, `#` or `+`. */
-function plainLine(line: CronLine): CronLine {
+function simplifyCron(line: Cron): Cron {
   const fields = line.text.split(' ').slice(0, 6);
   if (!/[LW#+]/.test(line.text)) return { ...line, text: fields.join(' ') };
   const text = fields.with(3, '*').with(5, '*').join(' ');
   return { ...line, text, daysOfMonth: 0x7fffffff, weekdays: 0x7f, eitherDay: false };
 }
 
-function differingFields(line: CronLine, read: CronExpression['fields']): string[] {
+function differingFields(line: Cron, read: CronExpression['fields']): string[] {
   const differing: string[] = [];
   const { second, minute, hour, dayOfMonth, month, dayOfWeek } = read;
-  if (!isSame(second.values, (value) => bitOfSixty(line.seconds, value), 0, 59)) differing.push('second');
-  if (!isSame(minute.values, (value) => bitOfSixty(line.minutes, value), 0, 59)) differing.push('minute');
+  if (!isSame(second.values, (value) => hasBit60(line.seconds, value), 0, 59)) differing.push('second');
+  if (!isSame(minute.values, (value) => hasBit60(line.minutes, value), 0, 59)) differing.push('minute');
   if (!isSame(hour.values, (value) => bit(line.hours, value), 0, 23)) differing.push('hour');
   if (!isSame(month.values, (value) => bit(line.months, value), 1, 12)) differing.push('month');
   // For a single month, cron-parser omits the days that the month does not have.
@@ -67,10 +67,10 @@ function bit(bits: number, position: number): boolean {
   return ((bits >>> position) & 1) === 1;
 }
 
-function bitOfSixty(set: CronLine['seconds'], value: number): boolean {
+function hasBit60(set: Cron['seconds'], value: number): boolean {
   return value < 30 ? bit(set.low, value) : bit(set.high, value - 30);
 }
 
-function disagreement(line: CronLine, message: string): Fault {
+function disagreement(line: Cron, message: string): ValidationError {
   return { field: 'schedule', value: line.text, allowed: 'a line that both readers understand alike', message };
 }

@@ -3,13 +3,13 @@
  * that the validation error can say which job field each part belongs in.
  */
 
-export interface Misplaced {
+export interface CrontabMistake {
   readonly message: string;
   readonly allowed: string;
 }
 
 /** Diagnoses a text that failed to parse as a schedule. Returns undefined if it does not look like crontab content. */
-export function crontabMistake(text: string, isSchedule: (text: string) => boolean): Misplaced | undefined {
+export function crontabMistake(text: string, isSchedule: (text: string) => boolean): CrontabMistake | undefined {
   const quoted = /^(["'`])(.*)\1$/.exec(text)?.[2];
   if (quoted !== undefined && isSchedule(quoted)) return { message: 'is enclosed in quotes', allowed: quoted };
 
@@ -31,19 +31,19 @@ export function withoutComments(text: string): string {
   return text.replace(/(?<!\S)#.*/g, '');
 }
 
-function variableMistake(line: string): Misplaced | undefined {
+function variableMistake(line: string): CrontabMistake | undefined {
   const [, name = 'TZ'] = /^([a-z_][a-z0-9_]*)\s*=/i.exec(line) ?? [];
   if (/^(?:CRON_)?TZ$/i.test(name)) return undefined;
   const message = `sets ${name.slice(0, 40)}, like a crontab line`;
   return { message, allowed: 'the schedule alone; environment variables belong in executor_config.env' };
 }
 
-function commandMistake(line: string, isSchedule: (text: string) => boolean): Misplaced | undefined {
+function commandMistake(line: string, isSchedule: (text: string) => boolean): CrontabMistake | undefined {
   for (const form of [SIX_FIELDS, FIVE_FIELDS, DESCRIPTOR]) {
     const [, schedule = '', rest = ''] = form.exec(line) ?? [];
     if (!isCommand(rest) || !isSchedule(schedule)) continue;
     const [, first = '', own = ''] = USER.exec(rest) ?? [];
-    const user = isUsualUser(first) ? first : undefined;
+    const user = isWellKnownUser(first) ? first : undefined;
     // In a crontab, percent signs are escaped.
     const command = (user === undefined ? rest : own).replaceAll('\\%', '%');
     const shown = command.length > COMMAND_SHOWN_MAX ? `${command.slice(0, COMMAND_SHOWN_MAX)}…` : command;
@@ -66,14 +66,14 @@ const USER = /^(\S+)\s+(\S.*)$/;
 const USERS =
   /^(?:root|nobody|daemon|www-data|postgres|apache|ubuntu|debian|admin|deploy|centos|ec2-user|munin|smmsp|logcheck|debian-spamd|list|uucp|amavis|clamav)$/;
 
-export function isUsualUser(word: string): boolean {
+export function isWellKnownUser(word: string): boolean {
   return USERS.test(word);
 }
 
 /** Distinguishes a command from a seventh field or a misspelled weekday. */
 function isCommand(text: string): boolean {
   if (/^(?:sun|mon|tue|wed|thu|fri|sat)[a-z]*(?:[-,/#]\S*)?(?:\s|$)/i.test(text)) return false;
-  return /^[a-z_./~$([{"'\\!:]/i.test(text) && text.length > LONGEST_SLIP;
+  return /^[a-z_./~$([{"'\\!:]/i.test(text) && text.length > TYPO_LENGTH_MAX;
 }
 
-const LONGEST_SLIP = 3;
+const TYPO_LENGTH_MAX = 3;

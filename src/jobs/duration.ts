@@ -2,7 +2,7 @@
 
 /** Returns whole milliseconds (truncated, and possibly negative as in Go), or undefined if the text is invalid. */
 export function parseDuration(text: string): number | undefined {
-  const match = /^([+-]?)(0|(?:(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:ns|us|ms|s|m|h))+)$/.exec(goDuration(text) ?? '');
+  const match = /^([+-]?)(0|(?:(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:ns|us|ms|s|m|h))+)$/.exec(toGoDuration(text) ?? '');
   if (match === null) return undefined;
   const [, sign, body] = match as unknown as [string, string, string];
   let total = 0n;
@@ -19,11 +19,11 @@ export function parseDuration(text: string): number | undefined {
  * Rewrites a duration in Go's syntax, which all versions can parse: `1 hour and 30 minutes` becomes `1h30m`, and `1D`
  * becomes `24h`. The comma is a thousands separator in `1,000s` and a decimal point in `1,5h`.
  */
-export function goDuration(text: string): string | undefined {
-  const words = text.trim().toLowerCase();
-  if (words.length > LENGTH_MAX) return undefined;
-  const [, sign = '', amounts = ''] = /^([+-]?)(.*)$/s.exec(words) ?? [];
-  if (amounts === '0') return words;
+export function toGoDuration(text: string): string | undefined {
+  const normalized = text.trim().toLowerCase();
+  if (normalized.length > LENGTH_MAX) return undefined;
+  const [, sign = '', amounts = ''] = /^([+-]?)(.*)$/s.exec(normalized) ?? [];
+  if (amounts === '0') return normalized;
   const parts = [...amounts.matchAll(PART)];
   if (amounts === '' || parts.map(([part]) => part).join('') !== amounts) return undefined;
   const units = parts.map(([, amount = '', unit = '']) => {

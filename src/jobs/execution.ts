@@ -27,7 +27,7 @@ export function mayHaveStarted(outcome: ExecutionOutcome): boolean {
 /**
  * The minimum retry delay in ms that user code asked for; null means do not retry. If absent, the job's policy applies.
  */
-export type SaidRetry = number | null;
+export type RetryHint = number | null;
 
 /** The result of an execution, as written to the Raft log. */
 export interface Finish {
@@ -41,7 +41,7 @@ export interface Finish {
   readonly signal: string | null;
   readonly result: string | null;
   /** Since feature level 9. */
-  readonly retryInMs?: SaidRetry;
+  readonly retryInMs?: RetryHint;
   /** The last 4 KiB of the output, as text (bytes that are not UTF-8 become U+FFFD). */
   readonly outputTail: string;
   /** The total size of the output. */

@@ -1,12 +1,12 @@
 /** Parses the job fields `executor` and `executor_config`. */
 import { anything, type Schema, type Shape } from '../base/shape.ts';
-import { type Json, type Kind, mapOf, text } from './field-kinds.ts';
+import { type FieldType, type Json, mapOf, text } from './field-kinds.ts';
 import type { ExecutorKind } from './options/executor-kind.ts';
 import { EXECUTORS, kindOf } from './options/executor-kinds.ts';
 import { variablesText } from './variables.ts';
 
 /** Built-in executor names are trimmed and lower-cased. Names of custom executors are file names and stay as given. */
-export const executorName: Kind<string, string> = {
+export const executorName: FieldType<string, string> = {
   ...text,
   read(value, field, faults) {
     const name = text.read(value, field, faults);

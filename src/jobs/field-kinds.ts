@@ -2,7 +2,7 @@
  * The value types of job fields: how each is read from JSON, written to JSON and entered on the command line. An
  * invalid value is reported as a validation error, and the field keeps its default.
  */
-import type { Fault } from '../base/errors.ts';
+import type { ValidationError } from '../base/errors.ts';
 import * as shapes from '../base/shape.ts';
 import { formatDuration, parseDuration } from './duration.ts';
 import { readInstant, writeInstant } from './instant.ts';
@@ -16,99 +16,104 @@ export function isJsonMap(value: unknown): value is JsonMap {
 }
 
 /** `Written` is the type of the value's JSON representation. */
-export interface Kind<Value, Written = unknown> {
+export interface FieldType<Value, Written = unknown> {
   /** The type name shown in the manual. */
   readonly type: string;
   readonly shape: shapes.Shape<Written>;
   /** Returns undefined if the default applies or the value is invalid. */
-  read(value: Json, field: string, faults: Fault[]): Value | undefined;
+  read(value: Json, field: string, errors: ValidationError[]): Value | undefined;
   write(value: Value): Json;
   /** The flag's argument in `--help`; '' for a boolean flag. */
   readonly placeholder: string;
 }
 
-export const text: Kind<string, string> = {
+export const text: FieldType<string, string> = {
   type: 'string',
   shape: shapes.text(),
   placeholder: '<text>',
-  read: (value, field, faults) => (typeof value === 'string' ? value : wrong(faults, field, value, 'a string')),
+  read: (value, field, errors) => (typeof value === 'string' ? value : wrongType(errors, field, value, 'a string')),
   write: (value) => value,
 };
 
-export function textUpTo(bytes: number): Kind<string, string> {
+export function textUpTo(bytes: number): FieldType<string, string> {
   const allowed = `a text of at most ${bytes} bytes`;
   return {
     ...text,
-    read: (value, field, faults) =>
+    read: (value, field, errors) =>
       typeof value === 'string' && new TextEncoder().encode(value).length <= bytes
         ? value
-        : wrong(faults, field, value, allowed),
+        : wrongType(errors, field, value, allowed),
   };
 }
 
-export const flag: Kind<boolean, boolean> = {
+export const flag: FieldType<boolean, boolean> = {
   type: 'boolean',
-  shape: shapes.yesNo(),
+  shape: shapes.bool(),
   placeholder: '',
-  read: (value, field, faults) => (typeof value === 'boolean' ? value : wrong(faults, field, value, 'true or false')),
+  read: (value, field, errors) =>
+    typeof value === 'boolean' ? value : wrongType(errors, field, value, 'true or false'),
   write: (value) => value,
 };
 
-export function count(low: number, high: number): Kind<number, number> {
+export function count(low: number, high: number): FieldType<number, number> {
   const allowed = `a whole number from ${low} to ${high}`;
   return {
     type: `${low} to ${high}`,
     shape: shapes.between('integer', low, high),
     placeholder: '<n>',
-    read(value, field, faults) {
-      if (typeof value !== 'number') return wrong(faults, field, value, allowed);
+    read(value, field, errors) {
+      if (typeof value !== 'number') return wrongType(errors, field, value, allowed);
       if (Number.isInteger(value) && value >= low && value <= high) return value;
-      return fault(faults, field, value, allowed, 'is out of range');
+      return addError(errors, field, value, allowed, 'is out of range');
     },
     write: (value) => value,
   };
 }
 
-export function decimal(low: number, high: number): Kind<number, number> {
+export function decimal(low: number, high: number): FieldType<number, number> {
   return {
     type: `${low} to ${high}`,
     shape: shapes.between('number', low, high),
     placeholder: '<n>',
-    read(value, field, faults) {
+    read(value, field, errors) {
       if (typeof value === 'number' && value >= low && value <= high) return value;
-      return fault(faults, field, value, `a number from ${low} to ${high}`, 'is not allowed');
+      return addError(errors, field, value, `a number from ${low} to ${high}`, 'is not allowed');
     },
     write: (value) => value,
   };
 }
 
 /** Also accepts a numeric string, because the command line sends all `name=value` pairs as strings. */
-export function orText(kind: Kind<number, number>): Kind<number, number> {
+export function orNumericString(kind: FieldType<number, number>): FieldType<number, number> {
   return {
     ...kind,
-    read: (value, field, faults) =>
-      kind.read(typeof value === 'string' && value.trim() !== '' ? Number(value) : value, field, faults),
+    read: (value, field, errors) =>
+      kind.read(typeof value === 'string' && value.trim() !== '' ? Number(value) : value, field, errors),
   };
 }
 
 /** Accepts an integer or the keyword `or`. */
-export function countOr<Word extends string>(or: Word, low: number, high: number): Kind<number | Word, number | Word> {
+export function countOr<Word extends string>(
+  or: Word,
+  low: number,
+  high: number,
+): FieldType<number | Word, number | Word> {
   const numbers = count(low, high);
   return {
     type: `\`"${or}"\`, ${numbers.type}`,
     shape: shapes.oneOf(shapes.word([or]), numbers.shape),
     placeholder: `<${or}|n>`,
-    read(value, field, faults) {
+    read(value, field, errors) {
       if (typeof value === 'string' && value.trim().toLowerCase() === or) return or;
-      if (typeof value === 'number') return numbers.read(value, field, faults);
-      return fault(faults, field, value, `${or}, or a whole number from ${low} to ${high}`, 'is not allowed');
+      if (typeof value === 'number') return numbers.read(value, field, errors);
+      return addError(errors, field, value, `${or}, or a whole number from ${low} to ${high}`, 'is not allowed');
     },
     write: (value) => value,
   };
 }
 
 /** An empty string selects the default. */
-export function choice<Word extends string>(...words: readonly Word[]): Kind<Word, Word> {
+export function choice<Word extends string>(...words: readonly Word[]): FieldType<Word, Word> {
   const allowed = words.filter((word) => word !== '').join(', ');
   return {
     type: words
@@ -117,36 +122,36 @@ export function choice<Word extends string>(...words: readonly Word[]): Kind<Wor
       .join(', '),
     shape: shapes.word(words),
     placeholder: `<${words.filter((word) => word !== '').join('|')}>`,
-    read(value, field, faults) {
+    read(value, field, errors) {
       const given = typeof value === 'string' ? value.trim().toLowerCase() : value;
       const word = words.find((one) => one === given);
-      return word !== undefined || value === '' ? word : fault(faults, field, value, allowed, 'is not allowed');
+      return word !== undefined || value === '' ? word : addError(errors, field, value, allowed, 'is not allowed');
     },
     write: (value) => value,
   };
 }
 
 /** Accepts a list of keywords or a comma-separated string. */
-export function words<Word extends string>(...known: readonly Word[]): Kind<readonly Word[], readonly Word[]> {
+export function words<Word extends string>(...known: readonly Word[]): FieldType<readonly Word[], readonly Word[]> {
   const allowed = `a list of ${known.join(', ')}`;
   return {
     type: 'list',
     shape: shapes.listOf(shapes.word(known)),
     placeholder: '<words>',
-    read(value, field, faults) {
-      if (typeof value !== 'string' && !Array.isArray(value)) return wrong(faults, field, value, allowed);
-      const given = wordsIn(value);
+    read(value, field, errors) {
+      if (typeof value !== 'string' && !Array.isArray(value)) return wrongType(errors, field, value, allowed);
+      const given = splitKeywords(value);
       const unknown = given.filter((word) => !known.includes(word as Word)).join(', ');
       return given.length > 0 && unknown === ''
         ? known.filter((word) => given.includes(word))
-        : fault(faults, field, unknown, allowed, 'is not allowed');
+        : addError(errors, field, unknown, allowed, 'is not allowed');
     },
     write: (value) => value,
   };
 }
 
 /** Splits a list, or a string such as `Failed, not_started`, into normalised keywords. */
-export function wordsIn(given: Json): readonly string[] {
+export function splitKeywords(given: Json): readonly string[] {
   const texts = [given].flat().map((one) => (typeof one === 'string' ? one : JSON.stringify(one)));
   return texts.flatMap(
     (text) =>
@@ -170,68 +175,68 @@ interface ListRules {
 }
 
 /** Accepts a list, or one string that contains several items. */
-export function list(rules: ListRules): Kind<readonly string[], readonly string[]> {
-  const { type, placeholder, split, allowed, isNeeded = false, read } = rules;
+export function list(rules: ListRules): FieldType<readonly string[], readonly string[]> {
+  const { type, placeholder, split, allowed, isNeeded: isRequired = false, read } = rules;
   return {
     type,
     shape: shapes.listOf(shapes.text()),
     placeholder,
-    read(value, field, faults) {
-      if (!isNeeded && (value === '' || (Array.isArray(value) && value.length === 0))) return undefined;
+    read(value, field, errors) {
+      if (!isRequired && (value === '' || (Array.isArray(value) && value.length === 0))) return undefined;
       const given = Array.isArray(value) ? value : [value];
       const texts = given.flatMap((item) =>
         typeof item === 'string' ? split(item).filter((text) => text !== '') : [],
       );
       const isText = given.every((item) => typeof item === 'string');
       const found = isText && texts.length > 0 ? read(texts) : 'is not allowed';
-      return typeof found === 'string' ? fault(faults, field, value, allowed, found) : found;
+      return typeof found === 'string' ? addError(errors, field, value, allowed, found) : found;
     },
     write: (value) => value,
   };
 }
 
 /** A deduplicated list of at most `most` names. */
-export function names(split: ListRules['split'], most: number, allowed: string, isNeeded = false) {
+export function names(split: ListRules['split'], most: number, allowed: string, isRequired = false) {
   const read = (texts: readonly string[]) => {
     const found = [...new Set(texts)];
     return found.length <= most ? found : 'is not allowed';
   };
-  return list({ type: 'list', placeholder: '<names>', split, allowed, isNeeded, read });
+  return list({ type: 'list', placeholder: '<names>', split, allowed, isNeeded: isRequired, read });
 }
 
 /** A size in bytes, written in the largest unit that keeps it a whole number. */
-export const size: Kind<number, string> = {
+export const size: FieldType<number, string> = {
   type: 'size',
   shape: shapes.text(),
   placeholder: '<size>',
-  read(value, field, faults) {
+  read(value, field, errors) {
     if (value === '') return undefined;
     // Require a unit: a bare number would mean bytes, which is never intended.
     const bytes = typeof value === 'string' && /[a-z]/i.test(value) ? parseSize(value) : undefined;
-    return bytes ?? fault(faults, field, value, 'a size such as 512MB (B, KB, MB, GB, TB)', 'is not a size');
+    return bytes ?? addError(errors, field, value, 'a size such as 512MB (B, KB, MB, GB, TB)', 'is not a size');
   },
   write: formatSize,
 };
 
 /** A duration in ms, written in Go's format. `least` only appears in error messages; it is enforced elsewhere. */
-export function duration(highMs = Number.MAX_SAFE_INTEGER, least = '0s'): Kind<number, string> {
+export function duration(highMs = Number.MAX_SAFE_INTEGER, least = '0s'): FieldType<number, string> {
   return {
     type: 'duration',
     shape: shapes.text(),
     placeholder: '<duration>',
-    read(value, field, faults) {
+    read(value, field, errors) {
       if (value === '') return undefined;
       const text = typeof value === 'number' ? String(value) : value;
-      if (typeof text !== 'string') return wrong(faults, field, value, 'a string');
+      if (typeof text !== 'string') return wrongType(errors, field, value, 'a string');
       // A bare number is ambiguous: it could mean seconds or minutes.
       if (/^[0-9]{1,9}$/.test(text) && Number(text) > 0)
-        return fault(faults, field, value, `${text}s, ${text}m or ${text}h`, 'has no unit');
+        return addError(errors, field, value, `${text}s, ${text}m or ${text}h`, 'has no unit');
       const ms = parseDuration(text);
       const allowed = `a duration of at least ${least}, such as 90s or 10m`;
-      if (ms === undefined) return fault(faults, field, value, allowed, 'is not a duration');
-      if (ms < 0) return fault(faults, field, value, allowed, 'is below 0s');
+      if (ms === undefined) return addError(errors, field, value, allowed, 'is not a duration');
+      if (ms < 0) return addError(errors, field, value, allowed, 'is below 0s');
       if (ms <= highMs) return ms;
-      return fault(faults, field, value, `a duration from 0s to ${shortDuration(highMs)}`, 'is out of range');
+      return addError(errors, field, value, `a duration from 0s to ${shortDuration(highMs)}`, 'is out of range');
     },
     write: formatDuration,
   };
@@ -247,46 +252,46 @@ export function roundDuration(ms: number): string {
   return shortDuration(ms < 60_000 ? ms : Math.round(ms / 1_000) * 1_000);
 }
 
-export const time: Kind<number, string> = {
+export const time: FieldType<number, string> = {
   type: 'RFC 3339',
   shape: shapes.time(),
   placeholder: '<time>',
-  read(value, field, faults) {
+  read(value, field, errors) {
     if (value === '') return undefined;
-    if (typeof value !== 'string') return wrong(faults, field, value, 'a string');
+    if (typeof value !== 'string') return wrongType(errors, field, value, 'a string');
     const ms = readInstant(value);
     if (ms !== undefined) return ms ?? undefined;
     const allowed =
       "a time in RFC 3339 such as 2026-12-24T18:00:00Z, or 2026-12-24T18:00 on the clock of the job's zone";
-    return fault(faults, field, value, allowed, 'is not a time');
+    return addError(errors, field, value, allowed, 'is not a time');
   },
   write: writeInstant,
 };
 
 /** Treats `null` as an empty string or map, as Dkron does. */
-export function orNull<Value, Written>(kind: Kind<Value, Written>, empty: Value): Kind<Value, Written> {
+export function orNull<Value, Written>(kind: FieldType<Value, Written>, empty: Value): FieldType<Value, Written> {
   return {
     ...kind,
-    read: (value, field, faults) => (value === null ? undefined : kind.read(value, field, faults)) ?? empty,
+    read: (value, field, errors) => (value === null ? undefined : kind.read(value, field, errors)) ?? empty,
   };
 }
 
 /** A map with values of one type. An empty map means that the field is unset. */
 export function mapOf<Value, Written>(
-  { read, write, shape }: Pick<Kind<Value, Written>, 'read' | 'write' | 'shape'>,
+  { read, write, shape }: Pick<FieldType<Value, Written>, 'read' | 'write' | 'shape'>,
   { type, allowed }: { readonly type: string; readonly allowed: string },
-): Kind<Readonly<Record<string, Value>>, Readonly<Record<string, Written>>> {
+): FieldType<Readonly<Record<string, Value>>, Readonly<Record<string, Written>>> {
   return {
     type,
     shape: shapes.mapOf(shape),
     placeholder: '<name=value>',
-    read(value, field, faults) {
+    read(value, field, errors) {
       if (value === null || typeof value !== 'object' || Array.isArray(value)) {
-        return wrong(faults, field, value, allowed);
+        return wrongType(errors, field, value, allowed);
       }
-      const faultsBefore = faults.length;
-      const entries = Object.entries(value).map(([key, item]) => [key, read(item, `${field}.${key}`, faults)]);
-      return entries.length === 0 || faults.length > faultsBefore ? undefined : Object.fromEntries(entries);
+      const errorsBefore = errors.length;
+      const entries = Object.entries(value).map(([key, item]) => [key, read(item, `${field}.${key}`, errors)]);
+      return entries.length === 0 || errors.length > errorsBefore ? undefined : Object.fromEntries(entries);
     },
     write: (map) => Object.fromEntries(Object.entries(map).map(([key, value]) => [key, write(value)])),
   };
@@ -298,29 +303,29 @@ export const texts = mapOf(orNull(text, ''), {
   allowed: 'an object whose values are strings',
 });
 
-type ValuesOf<Parts> = { readonly [Name in keyof Parts]?: Parts[Name] extends Kind<infer Value> ? Value : never };
+type ValuesOf<Parts> = { readonly [Name in keyof Parts]?: Parts[Name] extends FieldType<infer Value> ? Value : never };
 
 /** An object with a fixed set of optional properties. An empty object means that the field is unset. */
 export function objectOf<
-  Parts extends Readonly<Record<string, Pick<Kind<never>, 'write' | 'type'> & { read: unknown }>>,
->(kinds: Parts): Kind<ValuesOf<Parts>> {
+  Parts extends Readonly<Record<string, Pick<FieldType<never>, 'write' | 'type'> & { read: unknown }>>,
+>(kinds: Parts): FieldType<ValuesOf<Parts>> {
   const names = Object.keys(kinds);
-  const kindsByName = kinds as unknown as Readonly<Record<string, Kind<unknown>>>;
+  const kindsByName = kinds as unknown as Readonly<Record<string, FieldType<unknown>>>;
   return {
     type: `object: ${names.map((name) => `\`${name}\``).join(', ')}`,
     shape: shapes.object(
       Object.fromEntries(names.map((name) => [name, shapes.optional(kindsByName[name]?.shape ?? shapes.anything())])),
     ),
     placeholder: '<name=value>',
-    read(value, field, faults) {
+    read(value, field, errors) {
       const allowed = `an object with ${names.join(', ')}`;
       if (value === null || typeof value !== 'object' || Array.isArray(value))
-        return wrong(faults, field, value, allowed);
+        return wrongType(errors, field, value, allowed);
       const read: Record<string, unknown> = {};
       for (const [name, part] of Object.entries(value)) {
         const kind = Object.hasOwn(kindsByName, name) ? kindsByName[name] : undefined;
-        if (kind === undefined) fault(faults, `${field}.${name}`, part, names.join(', '), 'is not known');
-        const own = part === null ? undefined : kind?.read(part, `${field}.${name}`, faults);
+        if (kind === undefined) addError(errors, `${field}.${name}`, part, names.join(', '), 'is not known');
+        const own = part === null ? undefined : kind?.read(part, `${field}.${name}`, errors);
         if (own !== undefined) read[name] = own;
       }
       return Object.keys(read).length === 0 ? undefined : (read as ValuesOf<Parts>);
@@ -331,16 +336,16 @@ export function objectOf<
 }
 
 /** Reports a value of the wrong JSON type. */
-function wrong(faults: Fault[], field: string, value: Json, allowed: string): undefined {
-  return fault(faults, field, value, allowed, `is ${kindOf(value)}`);
+function wrongType(errors: ValidationError[], field: string, value: Json, allowed: string): undefined {
+  return addError(errors, field, value, allowed, `is ${describeJsonType(value)}`);
 }
 
-function fault(faults: Fault[], field: string, value: Json, allowed: string, message: string): undefined {
-  faults.push({ field, value, allowed, message });
+function addError(errors: ValidationError[], field: string, value: Json, allowed: string, message: string): undefined {
+  errors.push({ field, value, allowed, message });
   return undefined;
 }
 
-export function kindOf(value: unknown): string {
+export function describeJsonType(value: unknown): string {
   if (value === null) return 'null';
   if (Array.isArray(value)) return 'a list';
   switch (typeof value) {

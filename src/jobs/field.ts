@@ -1,10 +1,10 @@
 /** The definition of one job field. */
-import type { Kind } from './field-kinds.ts';
+import type { FieldType } from './field-kinds.ts';
 
 export interface Field<Value, Default = Value, Name extends string = string, Written = unknown> {
   /** The field's name in JSON, which is Dkron's name if Dkron has the field. */
   readonly json: Name;
-  readonly kind: Kind<Value, Written>;
+  readonly kind: FieldType<Value, Written>;
   readonly standard: Default;
   /** How the manual describes the default, if the value alone does not explain it. */
   readonly standardText?: string;

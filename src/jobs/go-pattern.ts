@@ -19,36 +19,36 @@ const CHARACTERS_MAX = 1_000;
  */
 const REPEATS_MAX = 1_000;
 
-export const PATTERN =
+export const PATTERN_SYNTAX =
   `a regular expression of at most ${CHARACTERS_MAX} characters, with (?i), (?m), (?s) in front only, ` +
   `and repeats of at most ${REPEATS_MAX}`;
 
 export function parsePattern(text: string): PatternRead {
-  if (text.length > CHARACTERS_MAX) return fault('is too long');
+  if (text.length > CHARACTERS_MAX) return invalid('is too long');
   const [front = '', flags = ''] = /^\(\?([a-zA-Z]*)\)/.exec(text) ?? [];
-  if (/[^ims]/.test(flags)) return fault(`JavaScript has no ${front}`);
+  if (/[^ims]/.test(flags)) return invalid(`JavaScript has no ${front}`);
   const source = text.slice(front.length);
-  const foreign = findForeign(source);
-  if (foreign !== undefined) return fault(`JavaScript has no ${foreign}`);
-  if (repeatsOf(source) > REPEATS_MAX) return fault('repeats too often');
+  const goOnly = findGoOnlySyntax(source);
+  if (goOnly !== undefined) return invalid(`JavaScript has no ${goOnly}`);
+  if (repeatsOf(source) > REPEATS_MAX) return invalid('repeats too often');
   const pattern = { source, flags: [...new Set(flags)].join('') };
   try {
     new RegExp(pattern.source, pattern.flags);
   } catch {
-    return fault('is not a regular expression');
+    return invalid('is not a regular expression');
   }
   return { type: 'pattern', pattern };
 }
 
 /** Finds Go syntax that JavaScript reads differently, or that only some JavaScript versions support. */
-function findForeign(source: string): string | undefined {
+function findGoOnlySyntax(source: string): string | undefined {
   for (const { 0: token, index } of source.matchAll(TOKENS)) {
-    const [group] = token === '(' ? (FOREIGN_GROUP.exec(source.slice(index)) ?? []) : [];
+    const [group] = token === '(' ? (GO_ONLY_GROUP.exec(source.slice(index)) ?? []) : [];
     if (group !== undefined) return group;
     if (token === '[]' || token === '[^]') return token;
     const [, namedClass] = NAMED_CLASS.exec(token) ?? [];
     if (namedClass !== undefined) return namedClass;
-    for (const [escaped] of token.matchAll(/\\x\{|\\[\s\S]/g)) if (FOREIGN_ESCAPES.has(escaped)) return escaped;
+    for (const [escaped] of token.matchAll(/\\x\{|\\[\s\S]/g)) if (GO_ONLY_ESCAPES.has(escaped)) return escaped;
   }
   return undefined;
 }
@@ -69,15 +69,15 @@ function repeatsOf(source: string): number {
   return Math.max(...open);
 }
 
-function fault(message: string): PatternRead {
+function invalid(message: string): PatternRead {
   return { type: 'fault', message };
 }
 
 /** Start and end of text, literal quoting, a byte, the bell, Unicode classes, and a long code point. */
-const FOREIGN_ESCAPES: ReadonlySet<string> = new Set(
+const GO_ONLY_ESCAPES: ReadonlySet<string> = new Set(
   ['A', 'z', 'Q', 'E', 'C', 'a', 'p', 'P', 'x{'].map((rest) => `\\${rest}`),
 );
-const FOREIGN_GROUP = /^\(\?(P<|[a-zA-Z-]+[:)])/;
+const GO_ONLY_GROUP = /^\(\?(P<|[a-zA-Z-]+[:)])/;
 const NAMED_CLASS = /^\[.*(?<!\\)(\[:\^?[a-z]+:\])$/s;
 /** Matches an escape, a character class (by JavaScript's rules), a repeat count, or a single character. */
 const TOKENS = /\\x\{|\\[\s\S]|\[(?:\\[\s\S]|[^\]\\])*\]|\{([0-9]+)(,([0-9]*))?\}|[\s\S]/g;

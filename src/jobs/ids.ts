@@ -12,7 +12,7 @@ import { hash } from 'node:crypto';
 import { isNameText } from './letters.ts';
 import { CAUSE, type Cause } from './run.ts';
 
-const PLACE_MAX = 0xffff;
+const POSITION_MAX = 0xffff;
 const INDEX_MAX = 2 ** 48 - 1;
 
 export interface Uid {
@@ -37,7 +37,7 @@ export interface ExecutionIdParts {
 }
 
 export function uidOf(place: number, index: number): string {
-  assert(isIndex(place, PLACE_MAX) && isIndex(index, INDEX_MAX), 'place or index out of range');
+  assert(isIndex(place, POSITION_MAX) && isIndex(index, INDEX_MAX), 'place or index out of range');
   return `${place.toString(36)}-${index.toString(36)}`;
 }
 
@@ -46,7 +46,7 @@ export function parseUid(text: string): Uid | undefined {
   if (match === null) return undefined;
   const place = parseInt(match[1] as string, 36);
   const index = parseInt(match[2] as string, 36);
-  return place <= PLACE_MAX && index <= INDEX_MAX ? { place, index } : undefined;
+  return place <= POSITION_MAX && index <= INDEX_MAX ? { place, index } : undefined;
 }
 
 /** Pads a uid to a fixed width, so that keys sort in numeric order. */
@@ -68,7 +68,7 @@ export function uidFromKey(key: string): string | undefined {
   if (!UID_KEY.test(key)) return undefined;
   const place = parseInt(key.slice(0, 4), 36);
   const index = parseInt(key.slice(5), 36);
-  return place <= PLACE_MAX && index <= INDEX_MAX ? uidOf(place, index) : undefined;
+  return place <= POSITION_MAX && index <= INDEX_MAX ? uidOf(place, index) : undefined;
 }
 
 /**
@@ -129,15 +129,15 @@ export function hashKey(text: string): string {
   const digest = hash('sha256', text, 'buffer');
   let key = '';
   let bits = 0;
-  let held = 0;
+  let buffer = 0;
   for (const byte of digest) {
-    held = (held << 8) | byte;
+    buffer = (buffer << 8) | byte;
     bits += 8;
     while (bits >= 5 && key.length < HASH_LENGTH) {
       bits -= 5;
-      key += BASE32[(held >> bits) & 31];
+      key += BASE32[(buffer >> bits) & 31];
     }
-    held &= 0xff;
+    buffer &= 0xff;
     if (key.length === HASH_LENGTH) break;
   }
   return key;

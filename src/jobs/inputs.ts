@@ -2,11 +2,11 @@
  * The job field `inputs`: typed parameters with a default and allowed values, which a manual run can override. A
  * command receives them as environment variables, a function as fields of its input.
  */
-import type { Fault } from '../base/errors.ts';
+import type { ValidationError } from '../base/errors.ts';
 import { membersOf } from '../base/json-parts.ts';
 import * as shapes from '../base/shape.ts';
-import { isJsonMap, type Json, type JsonMap, type Kind, mapOf } from './field-kinds.ts';
-import { VARIABLE_NAME, VARIABLE_NAMES } from './variables.ts';
+import { type FieldType, isJsonMap, type Json, type JsonMap, mapOf } from './field-kinds.ts';
+import { VARIABLE_NAME, VARIABLE_NAME_SYNTAX } from './variables.ts';
 import { inputText, WRITTEN_INPUT, withInput } from './written-input.ts';
 
 type Value = string | number | boolean;
@@ -24,35 +24,35 @@ export type Inputs = Readonly<Record<string, Input>>;
 
 const ALLOWED = 'a default, several values such as "Rome|Paris", or {"type": …, "default": …, "allowed": […]}';
 
-const input: Pick<Kind<Input, Input>, 'read' | 'write' | 'shape'> = {
+const input: Pick<FieldType<Input, Input>, 'read' | 'write' | 'shape'> = {
   shape: shapes.object({
     type: shapes.word(TYPES),
     default: shapes.optional(shapes.anything()),
     allowed: shapes.optional(shapes.listOf(shapes.anything())),
   }) as shapes.Shape<Input>,
-  read(given, field, faults) {
+  read(given, field, errors) {
     const name = field.slice(field.indexOf('.') + 1);
     const fail = (value: Json, allowed: string, message: string, part = ''): undefined => {
-      faults.push({ field: `${field}${part}`, value, allowed, message });
+      errors.push({ field: `${field}${part}`, value, allowed, message });
       return undefined;
     };
-    if (!VARIABLE_NAME.test(name)) return fail(name, VARIABLE_NAMES, 'is not a valid input name');
-    const { type: ownType, default: standard, allowed, ...others } = documentOf(given);
+    if (!VARIABLE_NAME.test(name)) return fail(name, VARIABLE_NAME_SYNTAX, 'is not a valid input name');
+    const { type: ownType, default: defaultValue, allowed, ...others } = expandShorthand(given);
     const [unknown] = Object.keys(others);
     if (unknown !== undefined) return fail(given, ALLOWED, 'is not allowed');
     const list = allowed === undefined || Array.isArray(allowed) ? (allowed as readonly Json[] | undefined) : null;
     if (list === null || list?.length === 0)
       return fail(allowed ?? null, 'a list of values', 'is not a list', '.allowed');
-    const type = TYPES.find((one) => one === (ownType ?? typeOf(standard ?? list?.[0] ?? '')));
+    const type = TYPES.find((one) => one === (ownType ?? typeOf(defaultValue ?? list?.[0] ?? '')));
     if (type === undefined) return fail(ownType ?? given, TYPES.join(', '), 'is not an input type', '.type');
-    const values = list?.map((one) => valueIn(type, one));
+    const values = list?.map((one) => coerceValue(type, one));
     if (values?.includes(undefined))
       return fail(list as Json, `a list of values of the type ${type}`, 'is not allowed', '.allowed');
     const own: Input = { type, ...(values === undefined ? {} : { allowed: values as readonly Value[] }) };
-    if (standard === undefined || standard === null) return own;
-    const value = valueIn(type, standard);
+    if (defaultValue === undefined || defaultValue === null) return own;
+    const value = coerceValue(type, defaultValue);
     if (value === undefined || !isAllowed(own, value))
-      return fail(standard, allowedText(own), 'is not allowed', '.default');
+      return fail(defaultValue, allowedText(own), 'is not allowed', '.default');
     return { ...own, default: value };
   },
   write: (value) => value as unknown as Json,
@@ -61,7 +61,7 @@ const input: Pick<Kind<Input, Input>, 'read' | 'write' | 'shape'> = {
 /**
  * Expands shorthands: `Rome` is a default, `Rome|Paris` lists the allowed values (default first), '' has no default.
  */
-function documentOf(given: Json): JsonMap {
+function expandShorthand(given: Json): JsonMap {
   if (isJsonMap(given)) return given;
   if (typeof given !== 'string') return { default: given };
   if (given === '') return {};
@@ -76,7 +76,7 @@ function typeOf(value: Json): string {
 }
 
 /** Converts a value to the type, or returns undefined. The command line sends all values as strings. */
-function valueIn(type: Input['type'], value: Json): Value | undefined {
+function coerceValue(type: Input['type'], value: Json): Value | undefined {
   if (type === 'text')
     return typeof value === 'string'
       ? value.includes('\0')
@@ -104,11 +104,15 @@ function allowedText({ type, allowed }: Input): string {
 }
 
 /** Validates the input values of one run. A missing input without a default is an error. */
-export function readInputs(known: Inputs | null, given: Json, faults: Fault[]): Readonly<Record<string, Value>> {
+export function readInputs(
+  known: Inputs | null,
+  given: Json,
+  errors: ValidationError[],
+): Readonly<Record<string, Value>> {
   const all = known ?? {};
   const names = Object.keys(all).join(', ') || 'none: the job has no inputs';
   if (!isJsonMap(given)) {
-    faults.push({
+    errors.push({
       field: 'inputs',
       value: given,
       allowed: names,
@@ -118,10 +122,10 @@ export function readInputs(known: Inputs | null, given: Json, faults: Fault[]): 
   }
   const values = Object.entries(given).flatMap(([name, sent]) => {
     const own = Object.hasOwn(all, name) ? all[name] : undefined;
-    const value = own && valueIn(own.type, sent);
+    const value = own && coerceValue(own.type, sent);
     if (own !== undefined && value !== undefined && isAllowed(own, value)) return [[name, value] as const];
     const allowed = own === undefined ? names : allowedText(own);
-    faults.push({
+    errors.push({
       field: `inputs.${name}`,
       value: sent,
       allowed,
@@ -129,9 +133,9 @@ export function readInputs(known: Inputs | null, given: Json, faults: Fault[]): 
     });
     return [];
   });
-  for (const name of neededInputs(known))
+  for (const name of requiredInputs(known))
     if (!Object.hasOwn(given, name))
-      faults.push({
+      errors.push({
         field: `inputs.${name}`,
         value: null,
         allowed: allowedText(all[name] as Input),
@@ -141,7 +145,7 @@ export function readInputs(known: Inputs | null, given: Json, faults: Fault[]): 
 }
 
 /** Returns the names of the inputs that have no default. */
-export function neededInputs(known: Inputs | null): readonly string[] {
+export function requiredInputs(known: Inputs | null): readonly string[] {
   return Object.entries(known ?? {}).flatMap(([name, own]) => (own.default === undefined ? [name] : []));
 }
 

@@ -1,6 +1,6 @@
 /** Parses and formats timestamps: RFC 3339 and common variants, including local times without an offset. */
 import { dateOf, dayNumberOf, daysInMonth } from './civil-date.ts';
-import { offsetAt, stretchAt, stretchEndMs, stretchOffsetMs, stretchStartMs, UTC, type ZoneTable } from './zone.ts';
+import { offsetAt, offsetPeriodAt, periodEndMs, periodOffsetMs, periodStartMs, UTC, type ZoneTable } from './zone.ts';
 
 /**
  * Parses RFC 3339. Also accepts a space for the T, the dates 2026/12/24 and 24.12.2026, and a missing offset, seconds
@@ -10,26 +10,26 @@ import { offsetAt, stretchAt, stretchEndMs, stretchOffsetMs, stretchStartMs, UTC
  */
 export function readInstantIn(text: string, zone: ZoneTable): number | null | undefined {
   if (text.startsWith('0001-01-01T')) return null;
-  const { offsetMs, localMs } = readWritten(text.trim()) ?? {};
+  const { offsetMs, localMs } = parseTimestamp(text.trim()) ?? {};
   if (localMs === undefined) return undefined;
-  return offsetMs === undefined ? firstOnClock(localMs, zone) : localMs - offsetMs;
+  return offsetMs === undefined ? localToInstant(localMs, zone) : localMs - offsetMs;
 }
 
 /** Also returns true if the text is not a timestamp. */
 export function hasOffset(text: string): boolean {
-  const written = readWritten(text.trim());
+  const written = parseTimestamp(text.trim());
   return written === undefined || written.offsetMs !== undefined;
 }
 
 /** Returns a warning if a local time is skipped or repeated by a DST transition in `zone`. */
-export function oddTimeWarning(text: string, zone: ZoneTable): string | undefined {
-  const { offsetMs, localMs } = readWritten(text.trim()) ?? {};
+export function dstTimeWarning(text: string, zone: ZoneTable): string | undefined {
+  const { offsetMs, localMs } = parseTimestamp(text.trim()) ?? {};
   if (localMs === undefined || offsetMs !== undefined) return undefined;
-  const atMs = firstOnClock(localMs, zone);
+  const atMs = localToInstant(localMs, zone);
   const meant = writeInstantIn(atMs, zone);
   if (atMs + offsetAt(zone, atMs) !== localMs) return `the clock of ${zone.zone} skips ${text.trim()}: ${meant} counts`;
-  const stretch = stretchAt(zone, atMs) + 1;
-  const isTwice = stretchEndMs(zone, stretch - 1) <= localMs - (zone.offsetsMs[stretch] ?? 0);
+  const period = offsetPeriodAt(zone, atMs) + 1;
+  const isTwice = periodEndMs(zone, period - 1) <= localMs - (zone.offsetsMs[period] ?? 0);
   return isTwice ? `the clock of ${zone.zone} shows ${text.trim()} twice: the first time, ${meant}, counts` : undefined;
 }
 
@@ -47,14 +47,14 @@ export interface WallClock {
 /**
  * Parses `yesterday`, `today` or `tomorrow` with an optional time, such as `tomorrow 12:00`. The default is midnight.
  */
-export function readDay(text: string): ((clock: WallClock) => number) | undefined {
+export function readRelativeDate(text: string): ((clock: WallClock) => number) | undefined {
   const [, word = '', time = '00:00'] = /^(yesterday|today|tomorrow)(?:\s+(\d{1,2}:\d\d))?$/i.exec(text.trim()) ?? [];
   const timeMs = word === '' ? undefined : readInstant(`1970-01-01 ${time.padStart(5, '0')}`);
   if (typeof timeMs !== 'number') return undefined;
   const ahead = ['yesterday', 'today', 'tomorrow'].indexOf(word.toLowerCase()) - 1;
   return ({ nowMs, zone }) => {
     const today = Math.floor((nowMs + offsetAt(zone, nowMs)) / DAY_MS);
-    return firstOnClock((today + ahead) * DAY_MS + timeMs, zone);
+    return localToInstant((today + ahead) * DAY_MS + timeMs, zone);
   };
 }
 
@@ -89,20 +89,20 @@ const DAY_MS = 86_400_000;
 
 const RFC_3339 = /^\d{4}-\d\d-\d\d[Tt]\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:[Zz]|[+-]\d\d:\d\d)$/;
 
-interface Written {
+interface ParsedTimestamp {
   /** The local time, read as if it were UTC. */
   readonly localMs: number;
   readonly offsetMs?: number;
 }
 
-const WRITTEN =
+const TIMESTAMP =
   /^(\d{4})[-/](\d\d)[-/](\d\d)(?:[Tt ](\d\d):(\d\d)(?::(\d\d)(\.\d{1,9})?)?)?(?: ?(?:([Zz]|UTC|GMT)|([+-])(\d\d):?(\d\d)))?$/;
 
 /** In dotted dates, the day always comes first. */
 const DOTTED = /^(\d{1,2})\.(\d{1,2})\.(\d{4})(?!\d)/;
 
-function readWritten(text: string): Written | undefined {
-  const match = WRITTEN.exec(
+function parseTimestamp(text: string): ParsedTimestamp | undefined {
+  const match = TIMESTAMP.exec(
     text.replace(DOTTED, (_, day, month, year) => `${year}-${month.padStart(2, '0')}-${day.padStart(2, '0')}`),
   );
   if (match === null) return undefined;
@@ -121,10 +121,10 @@ function readWritten(text: string): Written | undefined {
 
 type Six = [number, number, number, number, number, number];
 
-function firstOnClock(localMs: number, zone: ZoneTable): number {
+function localToInstant(localMs: number, zone: ZoneTable): number {
   // No UTC offset is as large as a day.
-  for (let stretch = stretchAt(zone, localMs - DAY_MS); ; stretch += 1) {
-    const atMs = localMs - stretchOffsetMs(zone, stretch);
-    if (atMs < stretchEndMs(zone, stretch)) return Math.max(atMs, stretchStartMs(zone, stretch));
+  for (let period = offsetPeriodAt(zone, localMs - DAY_MS); ; period += 1) {
+    const atMs = localMs - periodOffsetMs(zone, period);
+    if (atMs < periodEndMs(zone, period)) return Math.max(atMs, periodStartMs(zone, period));
   }
 }

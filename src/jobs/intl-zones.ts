@@ -11,12 +11,12 @@ export function createIntlZones(): Zones {
     version: process.versions['tz'] ?? `icu-${process.versions['icu'] ?? 'unknown'}`,
     source: `Node ${process.versions.node}`,
     names: [...new Set([...RENAMED, ...Intl.supportedValuesOf('timeZone')])],
-    table: keepingTables(canonicalZone, buildTable),
+    table: cachedTables(canonicalZone, buildTable),
   };
 }
 
 /** Caches zone tables. `nameOf` maps any alias or capitalisation of a zone to its canonical name. */
-export function keepingTables(
+export function cachedTables(
   nameOf: (zone: string) => string | undefined,
   build: (name: string) => ZoneTable | undefined,
 ): Zones['table'] {
@@ -29,8 +29,8 @@ export function keepingTables(
     if (name === undefined) return undefined;
     const table = tables.get(name) ?? build(name);
     if (table === undefined) return undefined;
-    keep(tables, name, table);
-    if (zone !== name) keep(tables, zone, table);
+    addToCache(tables, name, table);
+    if (zone !== name) addToCache(tables, zone, table);
     return table;
   };
 }
@@ -55,7 +55,7 @@ const PROBE_MS = 6 * 86_400 * SECOND_MS;
 const FROM_MS = Date.UTC(FIRST_YEAR, 0, 1);
 const TO_MS = Date.UTC(LAST_YEAR + 1, 0, 1);
 
-function keep(tables: Map<string, ZoneTable>, zone: string, table: ZoneTable): void {
+function addToCache(tables: Map<string, ZoneTable>, zone: string, table: ZoneTable): void {
   if (tables.size >= ZONES_MAX) {
     for (const oldest of tables.keys()) {
       tables.delete(oldest);

@@ -2,7 +2,7 @@
  * Validates a job as a whole, after its fields have been parsed individually. All errors are reported together, each
  * under the field's JSON name.
  */
-import type { Fault } from '../base/errors.ts';
+import type { ValidationError } from '../base/errors.ts';
 import { MASK } from '../base/mask.ts';
 import { withNearestName } from '../base/nearest-name.ts';
 import { catchUpWarnings } from './catch-up.ts';
@@ -11,20 +11,20 @@ import { isJobName } from './ids.ts';
 import type { Job } from './job.ts';
 import { type HasExecutors, hasExecutor } from './node-executors.ts';
 import type { ExecutorKind } from './options/executor-kind.ts';
-import { kindOf, needsText } from './options/executor-kinds.ts';
+import { describeRequirements, kindOf } from './options/executor-kinds.ts';
 import type { ExecutorConfig, IgnoredOptions } from './options/option-reader.ts';
 import { processorWarnings } from './options/processor-kinds.ts';
 import { readByTable, readOptions } from './options/read-options.ts';
-import { shellDoubts } from './options/shell-doubts.ts';
+import { shellWarnings } from './options/shell-doubts.ts';
 import { checkInputs, checkShellFields, configWithFields } from './options/shell-fields.ts';
-import { matchesTags, type ParsedTags, parseTags, type Tags, tagValueFault } from './placement.ts';
-import { RETRIES_MADE_MAX, STANDARD_RETRY } from './retry.ts';
+import { matchesTags, type ParsedTags, parseTags, type Tags, validateSelector } from './placement.ts';
+import { DEFAULT_RETRY, RETRIES_MADE_MAX } from './retry.ts';
 import { START_WITHIN_MS_MIN } from './run-fields.ts';
 import type { Schedule } from './schedule.ts';
-import { hiddenSecrets } from './secrets/plain-secrets.ts';
+import { maskedSecrets } from './secrets/plain-secrets.ts';
 import { secretNames } from './secrets/references.ts';
 import { formatSize } from './size.ts';
-import { isStartedByHandAlone, parentField, startsBy } from './starts-by.ts';
+import { isManualOnly, parentField, triggersOf } from './starts-by.ts';
 import { checkTiming, type TimingContext, timingWarnings } from './timing.ts';
 
 export interface JobCheckContext extends TimingContext {
@@ -45,7 +45,7 @@ export interface LiveNode extends HasExecutors {
 }
 
 export interface JobCheck {
-  readonly faults: readonly Fault[];
+  readonly faults: readonly ValidationError[];
   /** Sent in `Carillon-Warning`. Empty if there are errors. */
   readonly warnings: readonly string[];
   /** Null if the schedule is invalid, or if the job is triggered only by its parents. */
@@ -62,17 +62,17 @@ export function checkJob(job: Job, context: JobCheckContext): JobCheck {
     ...(tags.type === 'fault' ? [tags.fault] : checkTagValues(tags)),
     ...executor.faults,
     ...checkPolicies(job),
-    ...checkPromises(job),
+    ...checkDeadlines(job),
     ...checkShellFields(job),
     ...checkInputs(job),
-    ...checkHidden(job),
+    ...checkMaskedSecrets(job),
   ];
   if (faults.length > 0 || tags.type === 'fault') return { faults, warnings: [], schedule: timing.schedule };
   const warnings = [
     ...placementWarnings(job, tags, timing.schedule, context),
     ...timingWarnings(job, timing, context),
     ...executor.warnings,
-    ...shellDoubts(job),
+    ...shellWarnings(job),
     ...(job.retries > RETRIES_MADE_MAX ? [`retries ${job.retries}: ${RETRIES_MADE_MAX} are made at most`] : []),
     ...(job.retries === 0 && job.onLost === 'retry'
       ? ['on_lost: retry has no effect without retries: retrying a lost attempt counts against retries']
@@ -82,10 +82,10 @@ export function checkJob(job: Job, context: JobCheckContext): JobCheck {
       : []),
     ...catchUpWarnings(job),
     ...calendarWarnings(job),
-    ...(job.maxRuns === null || startsBy(job).isScheduled
+    ...(job.maxRuns === null || triggersOf(job).isScheduled
       ? []
       : ['max_runs has no effect on a job without a schedule']),
-    ...promiseWarnings(job, timing.schedule),
+    ...deadlineWarnings(job, timing.schedule),
     ...processorWarnings(job),
   ];
   return { faults, warnings, schedule: timing.schedule };
@@ -94,53 +94,55 @@ export function checkJob(job: Job, context: JobCheckContext): JobCheck {
 function calendarWarnings(job: Job): readonly string[] {
   if (job.calendars === null && job.blackout === null)
     return job.onClosed === 'skip' ? [] : [`on_closed: ${job.onClosed} has no effect without calendars`];
-  return startsBy(job).isScheduled || job.calendars === null
+  return triggersOf(job).isScheduled || job.calendars === null
     ? []
     : ['calendars have no effect on a job without a schedule'];
 }
 
 /** Rejects masked secrets. They come from a job exported with a viewer token, and would overwrite the real secrets. */
-function checkHidden({ executorConfig, env, processors, webhookSecret }: Job): Fault[] {
+function checkMaskedSecrets({ executorConfig, env, processors, webhookSecret }: Job): ValidationError[] {
   const message = 'is a masked secret, not the real value';
   return Object.entries({ executor_config: executorConfig, env, processors, webhook_secret: webhookSecret })
-    .flatMap(([field, value]) => hiddenSecrets(field, value))
-    .map((path) => fault(path, MASK, 'the secret, or secret:NAME for one that is stored', message));
+    .flatMap(([field, value]) => maskedSecrets(field, value))
+    .map((path) => validationError(path, MASK, 'the secret, or secret:NAME for one that is stored', message));
 }
 
 const NAME = 'lower-case letters of any alphabet, digits, _ and -; at most 255 bytes';
 
-function checkNames(job: Job): Fault[] {
-  const faults: Fault[] = [];
+function checkNames(job: Job): ValidationError[] {
+  const faults: ValidationError[] = [];
   if (!isJobName(job.name)) {
-    faults.push(fault('name', job.name, NAME, job.name === '' ? 'is missing' : 'is not a job name'));
+    faults.push(validationError('name', job.name, NAME, job.name === '' ? 'is missing' : 'is not a job name'));
   }
   const field = parentField(job);
   if (job.after !== null && job.parentJob !== '')
     faults.push(
-      fault(
+      validationError(
         field,
         job.after,
         `${job.parentJob} in the list, and no parent_job`,
         'cannot be used together with parent_job',
       ),
     );
-  for (const parent of startsBy(job).parents) {
-    if (!isJobName(parent)) faults.push(fault(field, parent, NAME, 'is not a job name'));
+  for (const parent of triggersOf(job).parents) {
+    if (!isJobName(parent)) faults.push(validationError(field, parent, NAME, 'is not a job name'));
     else if (parent === job.name)
-      faults.push(fault(field, parent, 'the name of another job', 'a job cannot be its own parent'));
+      faults.push(validationError(field, parent, 'the name of another job', 'a job cannot be its own parent'));
   }
   return faults;
 }
 
 /** Rejects fields that conflict with each other or that the cluster cannot honour. */
-function checkPolicies(job: Job): Fault[] {
+function checkPolicies(job: Job): ValidationError[] {
   const { executor, startWithinMs, catchUp, catchUpWithinMs, onLost, retry, memoryBytes } = job;
-  const faults: Fault[] = [];
+  const faults: ValidationError[] = [];
   if (startWithinMs !== null && startWithinMs < START_WITHIN_MS_MIN)
-    faults.push(fault('start_within', shortDuration(startWithinMs), 'a duration of at least 1s', 'is too short'));
+    faults.push(
+      validationError('start_within', shortDuration(startWithinMs), 'a duration of at least 1s', 'is too short'),
+    );
   if (catchUpWithinMs !== null && catchUp !== 'all') {
     faults.push(
-      fault(
+      validationError(
         'catch_up_within',
         shortDuration(catchUpWithinMs),
         'none, or catch_up: all',
@@ -149,25 +151,29 @@ function checkPolicies(job: Job): Fault[] {
     );
   }
   // A policy with the default outcomes is assumed not to have set `retry.on`.
-  const saysWhen = retry !== null && retry.on.join() !== STANDARD_RETRY.on.join();
-  if (onLost === 'retry' && saysWhen && !retry.on.includes('lost')) {
-    faults.push(fault('retry.on', retry.on, 'a list with lost, or on_lost: fail', 'contradicts on_lost: retry'));
+  const setsOutcomes = retry !== null && retry.on.join() !== DEFAULT_RETRY.on.join();
+  if (onLost === 'retry' && setsOutcomes && !retry.on.includes('lost')) {
+    faults.push(
+      validationError('retry.on', retry.on, 'a list with lost, or on_lost: fail', 'contradicts on_lost: retry'),
+    );
   }
   if (memoryBytes !== null && kindOf(executor)?.hasMemoryLimit === false) {
-    faults.push(fault('memory', formatSize(memoryBytes), 'none', `the ${executor} executor has no process of its own`));
+    faults.push(
+      validationError('memory', formatSize(memoryBytes), 'none', `the ${executor} executor has no process of its own`),
+    );
   }
   return faults;
 }
 
-function checkTagValues({ conditions }: ParsedTags): Fault[] {
-  return Object.entries(conditions).flatMap(([tag, value]) => tagValueFault(tag, value) ?? []);
+function checkTagValues({ conditions }: ParsedTags): ValidationError[] {
+  return Object.entries(conditions).flatMap(([tag, value]) => validateSelector(tag, value) ?? []);
 }
 
 function checkExecutor(job: Job, { executors, programs }: JobCheckContext): OptionCheck {
   const config = configWithFields({ ...job, env: null });
   if (executors.includes(job.executor)) return checkOptions(job.executor, config, programs?.get(job.executor));
   const message = job.executor === '' ? 'either a command or an executor is required' : 'is not a known executor';
-  return { faults: [fault('executor', job.executor, executors.join(', '), message)], warnings: [] };
+  return { faults: [validationError('executor', job.executor, executors.join(', '), message)], warnings: [] };
 }
 
 function placementWarnings(
@@ -180,12 +186,12 @@ function placementWarnings(
   const wanted = Object.entries(conditions);
   const matching = nodes.filter((node) => matchesTags(node, conditions));
   if (!matching.some((node) => hasExecutor(node, job))) {
-    const fate = fateWithoutNode(job, schedule);
+    const fate = describeWithoutNode(job, schedule);
     if (job.executor === 'worker' && wanted.length === 0) return [`no program works for this job: ${fate}`];
     const tagged = wanted.length === 0 ? 'has slots' : `matches the tags ${shown(wanted)}`;
     const able = `${wanted.length === 0 ? '' : `${tagged} and `}has the executor ${job.executor}`;
-    const lack = matching.length === 0 ? tagged : `${able}${needsText(job.executor)}`;
-    return [`no node that is alive now ${lack}: ${fate}`];
+    const requirement = matching.length === 0 ? tagged : `${able}${describeRequirements(job.executor)}`;
+    return [`no node that is alive now ${requirement}: ${fate}`];
   }
   // No warning is needed with a single node, or if the job sets tags or `targets` explicitly.
   if (nodes.length < 2 || wanted.length > 0 || job.targets !== null || defaultTargets !== 'all') return [];
@@ -197,12 +203,12 @@ function placementWarnings(
 /**
  * Describes what the scheduler does without a node: it rejects manual runs, and other runs wait until their deadline.
  */
-function fateWithoutNode(job: Job, schedule: Schedule | null): string {
+function describeWithoutNode(job: Job, schedule: Schedule | null): string {
   const hasNextTime = schedule?.type === 'cron' || schedule?.type === 'every';
   const wait = `wait until one comes${hasNextTime ? ', but a scheduled run is missed at the next scheduled time' : ''}`;
   const fate = job.startWithinMs === null ? wait : 'are missed unless one comes within start_within';
   if (job.executor === 'worker' || (job.delayMs ?? 0) > 0) return `runs ${fate}`;
-  return `manual runs are refused${isStartedByHandAlone(job) ? ' until one comes' : `; other runs ${fate}`}`;
+  return `manual runs are refused${isManualOnly(job) ? ' until one comes' : `; other runs ${fate}`}`;
 }
 
 const SHOWN_MAX = 200;
@@ -212,12 +218,12 @@ function shown(tags: readonly (readonly [string, string])[]): string {
   return text.length > SHOWN_MAX ? `${text.slice(0, SHOWN_MAX)}…` : text;
 }
 
-function fault(field: string, value: unknown, allowed: string, message: string): Fault {
+function validationError(field: string, value: unknown, allowed: string, message: string): ValidationError {
   return { field, value, allowed, message };
 }
 
 interface OptionCheck {
-  readonly faults: readonly Fault[];
+  readonly faults: readonly ValidationError[];
   readonly warnings: readonly string[];
 }
 
@@ -226,7 +232,7 @@ export function checkOptions(executor: string, config: ExecutorConfig, program?:
   const read = program === undefined ? readOptions(executor, config) : readByTable(executor, program, config);
   if (read.type === 'faults') {
     // An option that refers to a secret can only be validated on the node.
-    const isKnown = ({ field }: Fault): boolean => {
+    const isKnown = ({ field }: ValidationError): boolean => {
       const option = field.slice('executor_config.'.length);
       return (
         secretNames(executor, Object.hasOwn(config, option) ? { [option]: config[option] ?? null } : {}).length === 0
@@ -251,26 +257,26 @@ const KEYS_SHOWN_MAX = 10;
 const KEY_CHARACTERS_MAX = 60;
 
 /** A job triggered by its parents has no scheduled times, so a time-of-day deadline would have no date. */
-export function checkPromises(job: Job): readonly Fault[] {
+export function checkDeadlines(job: Job): readonly ValidationError[] {
   const { mustSucceedBy } = job;
-  if (startsBy(job).isScheduled || typeof mustSucceedBy !== 'string') return [];
+  if (triggersOf(job).isScheduled || typeof mustSucceedBy !== 'string') return [];
   const allowed = 'a duration after each success of its parent, such as 1h';
   return [
     { field: 'must_succeed_by', value: mustSucceedBy, allowed, message: 'is a time of day, and the job has a parent' },
   ];
 }
 
-export function promiseWarnings(job: Job, schedule: Schedule | null): readonly string[] {
+export function deadlineWarnings(job: Job, schedule: Schedule | null): readonly string[] {
   const { mustStartWithinMs, mustSucceedBy, notify, ownerEmail } = job;
-  const promises = [
+  const deadlines = [
     ...(mustStartWithinMs === null ? [] : ['must_start_within']),
     ...(mustSucceedBy === null ? [] : ['must_succeed_by']),
   ];
-  const tellsNobody = notify !== null && notify.on !== undefined && notify.to === undefined && ownerEmail === '';
+  const hasNoRecipient = notify !== null && notify.on !== undefined && notify.to === undefined && ownerEmail === '';
   return [
-    ...(schedule?.type === 'manual' && promises.length > 0
-      ? [`${promises.join(' and ')} without effect: manual runs have no scheduled time`]
+    ...(schedule?.type === 'manual' && deadlines.length > 0
+      ? [`${deadlines.join(' and ')} without effect: manual runs have no scheduled time`]
       : []),
-    ...(tellsNobody ? ['notify has no recipient: set owner_email, or notify.to'] : []),
+    ...(hasNoRecipient ? ['notify has no recipient: set owner_email, or notify.to'] : []),
   ];
 }

@@ -14,7 +14,7 @@
 import { withDefaults, withoutDefaults } from '../base/defaults.ts';
 import type { Field } from './field.ts';
 import { JOB_DEFAULTS, JOB_FIELDS, type Job } from './job-fields.ts';
-import { type Starting, startsByEvents } from './starts-by.ts';
+import { hasEventTriggers, type TriggerFields } from './starts-by.ts';
 
 export type { Json } from './field-kinds.ts';
 export type { Job };
@@ -22,19 +22,19 @@ export type { Job };
 /** The result of the last finished run, or '' if there is none. */
 export type JobStatus = '' | 'success' | 'failed' | 'partially_failed';
 
-type Meeting = Pick<Job, 'concurrency'> & Starting;
+type ConcurrencyFields = Pick<Job, 'concurrency'> & TriggerFields;
 
 /** Whether scheduled runs must not overlap with active runs. False if the job's runs are queued instead. */
-export function isOneAtATime(job: Meeting): boolean {
-  return job.concurrency !== 'allow' && job.concurrency !== '' && !standsInLine(job);
+export function forbidsOverlap(job: ConcurrencyFields): boolean {
+  return job.concurrency !== 'allow' && job.concurrency !== '' && !queuesAllRuns(job);
 }
 
 /**
  * Whether all of the job's runs are queued and run serially (`run-lines.ts`). Events are not resent, so none may be
  * skipped.
  */
-export function standsInLine(job: Meeting): boolean {
-  return job.concurrency === 'queue-all' || (job.concurrency === 'queue' && startsByEvents(job));
+export function queuesAllRuns(job: ConcurrencyFields): boolean {
+  return job.concurrency === 'queue-all' || (job.concurrency === 'queue' && hasEventTriggers(job));
 }
 
 /** A job as sent and stored, with default values omitted. A full `Job` is also valid here. */

@@ -2,7 +2,7 @@
 import { withRunInputs } from './inputs.ts';
 import { kindOf, takesJson } from './options/executor-kinds.ts';
 import type { ExecutorConfig } from './options/option-reader.ts';
-import { RUN_CHANGE_BYTES_MAX, type SuppliedChange, type Supplied } from './run.ts';
+import { RUN_OVERRIDES_BYTES_MAX, type Supplied, type SuppliedOverrides } from './run.ts';
 import { mentionsSecrets } from './secrets/references.ts';
 import { joinVariables, readVariables, writeVariables } from './variables.ts';
 import { WRITTEN_INPUT } from './written-input.ts';
@@ -14,20 +14,21 @@ const MIXED = 'mixed';
  * Changes only what `update` supplies: the command, the payload, the tags, the node, and variables and inputs by name. Values are
  * never concatenated, so each one refers to the same secrets as before. Returns a string if the merge is refused, with the reason.
  */
-export function mergeRunChange(waiting: SuppliedChange, update: SuppliedChange): SuppliedChange | string {
+export function mergeRunOverrides(waiting: SuppliedOverrides, update: SuppliedOverrides): SuppliedOverrides | string {
   if (exposes(waiting, update) || exposes(update, waiting))
     return 'a command or variables from a limited token cannot be combined with secrets or tags from another caller';
   const { executor = waiting.executor } = update;
   // Options of the job's previous executor do not fit the current one.
   const { executorConfig: _config, supplied: _supplied, ...placement } = waiting;
-  const earlier: SuppliedChange = executor === waiting.executor ? waiting : placement;
+  const earlier: SuppliedOverrides = executor === waiting.executor ? waiting : placement;
   const { executorConfig, supplied } = takesJson(executor ?? '')
     ? mergeInput(earlier, update)
     : mergeOptions(earlier, update);
   if (
-    bytesOf(executor, executorConfig) > Math.max(RUN_CHANGE_BYTES_MAX, bytesOf(executor, update.executorConfig ?? {}))
+    bytesOf(executor, executorConfig) >
+    Math.max(RUN_OVERRIDES_BYTES_MAX, bytesOf(executor, update.executorConfig ?? {}))
   )
-    return `its overrides would exceed ${RUN_CHANGE_BYTES_MAX} bytes`;
+    return `its overrides would exceed ${RUN_OVERRIDES_BYTES_MAX} bytes`;
   return {
     ...placement,
     ...update,
@@ -42,13 +43,13 @@ interface Merged {
 }
 
 /** Whether the command of `code` would get secrets or nodes that only the caller of `other` may use. */
-function exposes(code: SuppliedChange, other: SuppliedChange): boolean {
+function exposes(code: SuppliedOverrides, other: SuppliedOverrides): boolean {
   const scope = code.supplied?.scope;
   if (scope === undefined || scope === other.supplied?.scope) return false;
   return other.tags !== undefined || mentionsSecrets(other.executorConfig?.['env']);
 }
 
-function mergeOptions(waiting: SuppliedChange, update: SuppliedChange): Merged {
+function mergeOptions(waiting: SuppliedOverrides, update: SuppliedOverrides): Merged {
   const merged = { ...waiting.executorConfig, ...update.executorConfig };
   const texts = [waiting, update].map(({ executorConfig }) => String(executorConfig?.['env'] ?? ''));
   // Parsed and written again, so that repeated updates of one variable do not grow the text.
@@ -63,7 +64,7 @@ function mergeOptions(waiting: SuppliedChange, update: SuppliedChange): Merged {
 }
 
 /** A function has one `input`: the newest payload, with the inputs of all requests as fields. */
-function mergeInput(waiting: SuppliedChange, update: SuppliedChange): Merged {
+function mergeInput(waiting: SuppliedOverrides, update: SuppliedOverrides): Merged {
   const hasPayload = update.executorConfig !== undefined && update.supplied?.isJobInput !== true;
   const base = hasPayload || waiting.executorConfig === undefined ? update : waiting;
   const config = base.executorConfig ?? {};

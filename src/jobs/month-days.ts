@@ -2,15 +2,15 @@
  * The parsed form of a cron expression, and the days of a month that match it. These include relative days such as the
  * last day, the weekday nearest to the 15th, or the second Friday.
  */
-import { bitsBelow, type Sixty } from './bits.ts';
+import { type BitSet60, bitsBelow } from './bits.ts';
 import { dayNumberOf, daysInMonth, weekdayOf } from './civil-date.ts';
 
 /** A parsed cron expression, in local time. */
-export interface CronLine {
+export interface Cron {
   /** Canonical form: six fields (seven with years), with lists merged and names and `?` resolved. */
   readonly text: string;
-  readonly seconds: Sixty;
-  readonly minutes: Sixty;
+  readonly seconds: BitSet60;
+  readonly minutes: BitSet60;
   /** Bit n is hour n. */
   readonly hours: number;
   /** Bit n is day n + 1. */
@@ -20,9 +20,9 @@ export interface CronLine {
   /** Bit n is weekday n; Sunday is 0. */
   readonly weekdays: number;
   /** Relative days such as `L` or `15W`, in addition to `daysOfMonth`. */
-  readonly movingDays: readonly MovingDay[];
+  readonly movingDays: readonly RelativeDay[];
   /** Relative days such as `5L` or `5#3`, in addition to `weekdays`. */
-  readonly movingWeekdays: readonly MovingDay[];
+  readonly movingWeekdays: readonly RelativeDay[];
   /** Null means every year. */
   readonly years: readonly number[] | null;
   /**
@@ -35,7 +35,7 @@ export interface CronLine {
 }
 
 /** A relative day: `L`, `L-3`, `LW` or `15W` in the day-of-month field; `5L` or `5#3` in the day-of-week field. */
-export interface MovingDay {
+export interface RelativeDay {
   /** One-based. Negative numbers count from the end of the month, so -1 is the last. */
   readonly nth: number;
   /** Count only this weekday (0 is Sunday), or all days if null. */
@@ -48,7 +48,7 @@ export interface MovingDay {
 export type MonthDays = (year: number, month: number) => number;
 
 /** Returns the matching days of a month: bit n is day n + 1. */
-export function fittingDays(line: CronLine, year: number, month: number): number {
+export function matchingDays(line: Cron, year: number, month: number): number {
   if (line.days !== undefined) return line.days(year, month);
   if (((line.months >>> month) & 1) === 0 || line.years?.includes(year) === false) return 0;
   const firstWeekday = weekdayOf(dayNumberOf(year, month));
@@ -65,7 +65,7 @@ export function fittingDays(line: CronLine, year: number, month: number): number
 }
 
 /** Returns 0 if the month has no such day. */
-function bitOf({ nth, weekday, isNearest }: MovingDay, firstWeekday: number, length: number): number {
+function bitOf({ nth, weekday, isNearest }: RelativeDay, firstWeekday: number, length: number): number {
   const step = weekday === null ? 1 : 7;
   const first = weekday === null ? 1 : 1 + ((weekday - firstWeekday + 7) % 7);
   const last = length - ((length - first) % step);

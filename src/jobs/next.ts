@@ -11,8 +11,8 @@
 import { unreachable } from '../base/errors.ts';
 import type { Schedule } from './schedule.ts';
 import { parseSchedule } from './schedule.ts';
-import { type CronLines, countWallSeconds, nextWallSecond, previousWallSecond } from './wall-lines.ts';
-import { stretchAt, stretchEndMs, stretchOffsetMs, stretchStartMs, type ZoneTable } from './zone.ts';
+import { type CronList, countWallSeconds, nextWallSecond, previousWallSecond } from './wall-lines.ts';
+import { offsetPeriodAt, periodEndMs, periodOffsetMs, periodStartMs, type ZoneTable } from './zone.ts';
 
 export interface ScheduleContext {
   /** From the schedule's `TZ=` prefix, else from the job, else the cluster default. */
@@ -20,16 +20,16 @@ export interface ScheduleContext {
   /** The origin of `@every` intervals; a whole second. */
   readonly anchorMs: number;
   /** Default: skip missing times, and fire repeated times twice. */
-  readonly clockChange?: ClockRule;
+  readonly clockChange?: DstRule;
 }
 
 /** How cron expressions treat local times that a DST transition skips or repeats. */
-export interface ClockRule {
+export interface DstRule {
   readonly missing: 'skip' | 'next';
   readonly repeated: 'twice' | 'once';
 }
 
-export const STANDARD_RULE: ClockRule = { missing: 'skip', repeated: 'twice' };
+export const DEFAULT_DST_RULE: DstRule = { missing: 'skip', repeated: 'twice' };
 
 export interface InstantCount {
   readonly count: number;
@@ -53,7 +53,7 @@ export function nextInstant(schedule: Schedule, context: ScheduleContext, afterM
       return context.anchorMs + (passed + 1) * schedule.intervalMs;
     }
     case 'cron':
-      return nextOfLines(schedule.lines, context, afterMs);
+      return nextCronTime(schedule.lines, context, afterMs);
     default:
       return unreachable(schedule);
   }
@@ -71,7 +71,7 @@ export function previousInstant(schedule: Schedule, context: ScheduleContext, un
       return passed >= 1 ? context.anchorMs + passed * schedule.intervalMs : null;
     }
     case 'cron':
-      return previousOfLines(schedule.lines, context, untilMs);
+      return previousCronTime(schedule.lines, context, untilMs);
     default:
       return unreachable(schedule);
   }
@@ -93,7 +93,7 @@ export function countInstants(
     case 'every':
       return { count: ((lastMs ?? firstMs) - firstMs) / schedule.intervalMs + 1, firstMs, lastMs };
     case 'cron':
-      return { count: countOfLines(schedule.lines, context, fromMs, toMs), firstMs, lastMs };
+      return { count: countCronTimes(schedule.lines, context, fromMs, toMs), firstMs, lastMs };
     case 'at':
     case 'manual':
       return { count: 1, firstMs, lastMs };
@@ -104,13 +104,13 @@ export function countInstants(
 
 const SEARCH_MS = 100 * 366 * 86_400_000;
 
-function nextOfLines(lines: CronLines, context: ScheduleContext, afterMs: number): number | null {
+function nextCronTime(lines: CronList, context: ScheduleContext, afterMs: number): number | null {
   const { zone } = context;
   const horizonMs = afterMs + SEARCH_MS;
   let fromMs = secondAfter(afterMs);
-  for (let index = stretchAt(zone, fromMs); fromMs < horizonMs; index += 1) {
-    const { offsetMs, startMs, shownMs, endMs } = stretchOf(context, index);
-    if (fromMs <= startMs && standsForGap(lines, context, index)) return startMs;
+  for (let index = offsetPeriodAt(zone, fromMs); fromMs < horizonMs; index += 1) {
+    const { offsetMs, startMs, shownMs, endMs } = periodOf(context, index);
+    if (fromMs <= startMs && firesForGap(lines, context, index)) return startMs;
     const limitMs = Math.min(endMs, horizonMs);
     const second = nextWallSecond(lines, (Math.max(fromMs, shownMs) + offsetMs) / 1_000, (limitMs + offsetMs) / 1_000);
     if (second !== null) return second * 1_000 - offsetMs;
@@ -119,32 +119,32 @@ function nextOfLines(lines: CronLines, context: ScheduleContext, afterMs: number
   return null;
 }
 
-function previousOfLines(lines: CronLines, context: ScheduleContext, untilMs: number): number | null {
+function previousCronTime(lines: CronList, context: ScheduleContext, untilMs: number): number | null {
   const { zone } = context;
   const horizonMs = untilMs - SEARCH_MS;
   let toMs = secondAfter(untilMs) - 1_000;
-  for (let index = stretchAt(zone, toMs); toMs > horizonMs; index -= 1) {
-    const { offsetMs, startMs, shownMs } = stretchOf(context, index);
+  for (let index = offsetPeriodAt(zone, toMs); toMs > horizonMs; index -= 1) {
+    const { offsetMs, startMs, shownMs } = periodOf(context, index);
     const limitMs = Math.max(shownMs, horizonMs);
     const second = previousWallSecond(lines, (toMs + offsetMs) / 1_000, (limitMs + offsetMs) / 1_000);
     if (second !== null) return second * 1_000 - offsetMs;
-    if (startMs > horizonMs && standsForGap(lines, context, index)) return startMs;
+    if (startMs > horizonMs && firesForGap(lines, context, index)) return startMs;
     toMs = startMs - 1_000;
   }
   return null;
 }
 
-function countOfLines(lines: CronLines, context: ScheduleContext, fromMs: number, toMs: number): number {
-  const behindMs = secondAfter(toMs);
+function countCronTimes(lines: CronList, context: ScheduleContext, fromMs: number, toMs: number): number {
+  const endExclusiveMs = secondAfter(toMs);
   let atMs = secondAfter(fromMs);
   let count = 0;
-  for (let index = stretchAt(context.zone, atMs); atMs < behindMs; index += 1) {
-    const { offsetMs, startMs, shownMs, endMs } = stretchOf(context, index);
-    const limitMs = Math.min(endMs, behindMs);
+  for (let index = offsetPeriodAt(context.zone, atMs); atMs < endExclusiveMs; index += 1) {
+    const { offsetMs, startMs, shownMs, endMs } = periodOf(context, index);
+    const limitMs = Math.min(endMs, endExclusiveMs);
     const first = (Math.max(atMs, shownMs) + offsetMs) / 1_000;
     count += countWallSeconds(lines, first, (limitMs + offsetMs) / 1_000);
     // If an expression matches the instant directly, it has been counted already.
-    if (atMs <= startMs && standsForGap(lines, context, index) && nextWallSecond(lines, first, first + 1) === null)
+    if (atMs <= startMs && firesForGap(lines, context, index) && nextWallSecond(lines, first, first + 1) === null)
       count += 1;
     atMs = endMs;
   }
@@ -152,22 +152,22 @@ function countOfLines(lines: CronLines, context: ScheduleContext, fromMs: number
 }
 
 /** `shownMs` is the period's first instant that may fire. It is after `startMs` if repeated times fire only once. */
-function stretchOf({ zone, clockChange = STANDARD_RULE }: ScheduleContext, index: number) {
-  const offsetMs = stretchOffsetMs(zone, index);
-  const startMs = stretchStartMs(zone, index);
-  const repeatedMs = clockChange.repeated === 'once' && index > 0 ? stretchOffsetMs(zone, index - 1) - offsetMs : 0;
-  return { offsetMs, startMs, shownMs: startMs + Math.max(0, repeatedMs), endMs: stretchEndMs(zone, index) };
+function periodOf({ zone, clockChange = DEFAULT_DST_RULE }: ScheduleContext, index: number) {
+  const offsetMs = periodOffsetMs(zone, index);
+  const startMs = periodStartMs(zone, index);
+  const repeatedMs = clockChange.repeated === 'once' && index > 0 ? periodOffsetMs(zone, index - 1) - offsetMs : 0;
+  return { offsetMs, startMs, shownMs: startMs + Math.max(0, repeatedMs), endMs: periodEndMs(zone, index) };
 }
 
 /** Whether the period's first instant fires on behalf of scheduled times in the DST gap before it. */
-function standsForGap(
-  lines: CronLines,
-  { zone, clockChange = STANDARD_RULE }: ScheduleContext,
+function firesForGap(
+  lines: CronList,
+  { zone, clockChange = DEFAULT_DST_RULE }: ScheduleContext,
   index: number,
 ): boolean {
   if (clockChange.missing === 'skip' || index === 0) return false;
-  const startMs = stretchStartMs(zone, index);
-  const [beforeMs, afterMs] = [startMs + stretchOffsetMs(zone, index - 1), startMs + stretchOffsetMs(zone, index)];
+  const startMs = periodStartMs(zone, index);
+  const [beforeMs, afterMs] = [startMs + periodOffsetMs(zone, index - 1), startMs + periodOffsetMs(zone, index)];
   return beforeMs < afterMs && nextWallSecond(lines, beforeMs / 1_000, afterMs / 1_000) !== null;
 }
 
@@ -177,10 +177,10 @@ function secondAfter(instantMs: number): number {
 }
 
 /** Returns the start of a scheduled time's day in the job's time zone. Parent runs (`after`) count from then on. */
-export function dayStartOf(context: ScheduleContext, nominalMs: number): number | null {
+export function dayStartOf(context: ScheduleContext, scheduledMs: number): number | null {
   const midnight = parseSchedule('0 0 * * *');
   if (midnight.type !== 'schedule') return null;
   // A DST transition may skip or repeat midnight.
   const clock = { ...context, clockChange: { missing: 'next', repeated: 'once' } } as const;
-  return previousInstant(midnight.schedule, clock, nominalMs);
+  return previousInstant(midnight.schedule, clock, scheduledMs);
 }

@@ -7,34 +7,34 @@ export interface HasExecutors {
 }
 
 /** The executors that every version supports. */
-const FIRST_EXECUTORS: readonly string[] = ['shell', 'http', 'function'];
+const BASELINE_EXECUTORS: readonly string[] = ['shell', 'http', 'function'];
 
-export function executorsOf({ executors = FIRST_EXECUTORS }: HasExecutors): readonly string[] {
+export function executorsOf({ executors = BASELINE_EXECUTORS }: HasExecutors): readonly string[] {
   return executors;
 }
 
 /** The executors that a job can specify. Excludes the per-job entries that workers advertise. */
-export function nameableExecutors(node: HasExecutors): readonly string[] {
-  return executorsOf(node).filter((executor) => !executor.startsWith(workFor('')));
+export function selectableExecutors(node: HasExecutors): readonly string[] {
+  return executorsOf(node).filter((executor) => !executor.startsWith(workerExecutorName('')));
 }
 
 /** Empty if the node is not a worker. */
 export function jobsOfWorker(node: HasExecutors): readonly string[] {
-  const prefix = workFor('');
+  const prefix = workerExecutorName('');
   return executorsOf(node).flatMap((executor) => (executor.startsWith(prefix) ? [executor.slice(prefix.length)] : []));
 }
 
 /** Omits the baseline executors, which are not worth showing in node lists. */
-export function moreExecutors(executors: readonly string[]): readonly string[] {
-  return executors.filter((executor) => !FIRST_EXECUTORS.includes(executor));
+export function extraExecutors(executors: readonly string[]): readonly string[] {
+  return executors.filter((executor) => !BASELINE_EXECUTORS.includes(executor));
 }
 
 /** Whether the node can execute the job. A worker only executes the jobs that it has registered for. */
 export function hasExecutor(node: HasExecutors, { executor, name }: Pick<Job, 'executor' | 'name'>): boolean {
-  return executorsOf(node).includes(executor === 'worker' ? workFor(name) : executor);
+  return executorsOf(node).includes(executor === 'worker' ? workerExecutorName(name) : executor);
 }
 
 /** The executor name that a worker advertises for a job. */
-export function workFor(job: string): string {
+export function workerExecutorName(job: string): string {
   return `worker ${job}`;
 }

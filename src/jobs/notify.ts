@@ -1,6 +1,6 @@
 /** The job field `notify`: which events to report and to whom, in addition to the servers' notification rules. */
-import { receiversIn } from './addresses.ts';
-import { count, duration, type Kind, names, objectOf, orText, words } from './field-kinds.ts';
+import { parseRecipients } from './addresses.ts';
+import { count, duration, type FieldType, names, objectOf, orNumericString, words } from './field-kinds.ts';
 import { HAPPENINGS, type Happening } from './happening.ts';
 
 export interface Notify {
@@ -21,12 +21,12 @@ const RECEIVERS = `a list of 1 to ${RECEIVERS_MAX} names or email addresses`;
 const parts = objectOf({
   on: words(...(Object.keys(HAPPENINGS) as Happening[])),
   // Email addresses are stored without display names.
-  to: names(receiversIn, RECEIVERS_MAX, RECEIVERS, true),
-  after: orText(count(1, FAILURES_MAX)),
+  to: names(parseRecipients, RECEIVERS_MAX, RECEIVERS, true),
+  after: orNumericString(count(1, FAILURES_MAX)),
   slower_than: duration(),
 });
 
-export const notify: Kind<Notify> = {
+export const notify: FieldType<Notify> = {
   ...parts,
   read(value, field, faults) {
     const read = parts.read(value, field, faults);

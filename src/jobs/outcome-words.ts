@@ -29,7 +29,7 @@ export const BLOCKERS = [
 export type Blocker = (typeof BLOCKERS)[number];
 
 /** What a pending run is waiting for, by reason. A run without a reason is waiting for a free slot. */
-export const WAIT_WORDS = {
+export const WAIT_DESCRIPTIONS = {
   overlap: 'for the other runs of the job to end',
   limit: 'for a limit that it shares with other runs',
   paused: 'until the pause of its job is over',
@@ -39,7 +39,7 @@ export const WAIT_WORDS = {
 } as const;
 
 /** Suffixes for "after each success of <parent>" that explain, by the parent's status, why it triggers no child. */
-export const PARENT_WORDS: Readonly<Record<string, string>> = {
+export const PARENT_STATUS_SUFFIXES: Readonly<Record<string, string>> = {
   missing: ', and there is no such job',
   disabled: ', which is disabled',
   failed: ', whose last run failed',
@@ -47,7 +47,7 @@ export const PARENT_WORDS: Readonly<Record<string, string>> = {
 };
 
 /** The outcome of an attempt, as it appears in API responses. */
-export interface Ending {
+export interface AttemptEnding {
   /** Null while the attempt is active. */
   readonly outcome: string | null;
   readonly reason: string;
@@ -56,7 +56,7 @@ export interface Ending {
 }
 
 /** Returns the attempt that explains a failed run: the last one on the first node where the run did not succeed. */
-export function tellingAttempt<Attempt extends { readonly attempt: number }>(
+export function decisiveAttempt<Attempt extends { readonly attempt: number }>(
   attempts: readonly Attempt[],
   outcomeOf: (attempt: Attempt) => string | null,
 ): Attempt | undefined {
@@ -64,7 +64,7 @@ export function tellingAttempt<Attempt extends { readonly attempt: number }>(
 }
 
 /** Describes how an attempt ended, such as `exit code 3`. */
-export function endingWords({ outcome, exit_code: code, signal, reason }: Ending): string {
+export function describeEnding({ outcome, exit_code: code, signal, reason }: AttemptEnding): string {
   if (reason === NODE_STOPPED) return 'its node stopped';
   if (reason === BLACKOUT) return 'was ended, since its job must not run then (blackout)';
   switch (outcome) {
@@ -95,18 +95,24 @@ export function hasLostNode(reason: string): boolean {
 }
 
 /** Describes the process that keeps an attempt running after its main process has exited. */
-export function holderWords({ name, pid }: { readonly name: string; readonly pid: number | null }): string {
+export function describeOutputHolder({ name, pid }: { readonly name: string; readonly pid: number | null }): string {
   const holder = pid === null ? 'another process, which has left the run,' : `${name} (process ${pid})`;
   return `its first process has ended, but ${holder} still holds its output open`;
 }
 
 /** Describes the nodes that a run on all nodes skipped. `nodes` may list only the first few of `count`. */
-export function leftOutWords({ nodes, count }: { readonly nodes: readonly string[]; readonly count: number }): string {
+export function describeSkippedNodes({
+  nodes,
+  count,
+}: {
+  readonly nodes: readonly string[];
+  readonly count: number;
+}): string {
   const others = count > nodes.length ? ` and ${count - nodes.length} more` : '';
   return `left out, since an earlier run went on there: ${nodes.join(', ')}${others}`;
 }
 
 /** Describes the reason of a run or a fire. A reason that is not a known code is already a sentence. */
-export function reasonWords(reason: string): string {
+export function describeReason(reason: string): string {
   return Object.hasOwn(FIRE_WORDS, reason) ? FIRE_WORDS[reason as FireReason] : reason;
 }

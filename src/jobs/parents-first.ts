@@ -1,14 +1,14 @@
 /** Reads, describes and sorts by the dependencies in job documents, which need not have been validated yet. */
 import { after } from './after-jobs.ts';
 import type { Json } from './field-kinds.ts';
-import { type StartsBy, startsBy } from './starts-by.ts';
+import { type JobTriggers, triggersOf } from './starts-by.ts';
 
 type Document = Readonly<Record<string, unknown>>;
 
 /** Returns a document's triggers. Invalid values are ignored here; validation rejects them later. */
-export function documentStartsBy(document: Document): StartsBy {
+export function documentTriggers(document: Document): JobTriggers {
   const { parent_job: parent, after: named = null, after_any: afterAny, schedule } = document;
-  return startsBy({
+  return triggersOf({
     parentJob: typeof parent === 'string' ? parent : '',
     after: (named === null ? undefined : after.read(named as Json, 'after', [])) ?? null,
     afterAny: afterAny === true,
@@ -17,39 +17,39 @@ export function documentStartsBy(document: Document): StartsBy {
 }
 
 export function parentsIn(document: Document): readonly string[] {
-  return documentStartsBy(document).parents;
+  return documentTriggers(document).parents;
 }
 
 /** Summarises a job's triggers for lists, such as `30 8 * * *, after extract and load`. Empty if there are none. */
-export function startText(document: Document): string {
-  const { isScheduled } = documentStartsBy(document);
+export function describeTriggers(document: Document): string {
+  const { isScheduled } = documentTriggers(document);
   const schedule = isScheduled && typeof document['schedule'] === 'string' ? document['schedule'] : '';
-  return [schedule, afterText(document)].filter((text) => text !== '').join(', ');
+  return [schedule, describeDependencies(document)].filter((text) => text !== '').join(', ');
 }
 
 /** Returns a phrase such as `after extract and load` or `after extract failed or load failed`. */
-export function afterText(document: Document): string {
-  const { parents, ends, isOneEnough } = documentStartsBy(document);
-  const words = parents.map((name, place) => (ends[place] === 'succeeded' ? name : `${name} ${ends[place]}`));
+export function describeDependencies(document: Document): string {
+  const { parents, ends, isOneEnough } = documentTriggers(document);
+  const words = parents.map((name, index) => (ends[index] === 'succeeded' ? name : `${name} ${ends[index]}`));
   return words.length === 0 ? '' : `after ${words.join(isOneEnough ? ' or ' : ' and ')}`;
 }
 
 /** Sorts jobs topologically, because a child is rejected until its parents exist. The state machine rejects cycles. */
-export function parentsFirst<Document extends Readonly<Record<string, unknown>>>(
+export function sortParentsFirst<Document extends Readonly<Record<string, unknown>>>(
   documents: readonly Document[],
 ): readonly Document[] {
   const byName = new Map<unknown, Document>(documents.map((document) => [document['name'], document]));
   const ordered = new Set<Document>();
-  const begun = new Set<Document>();
-  const open = documents.toReversed();
-  for (let document = open.at(-1); document !== undefined; document = open.at(-1)) {
-    const parents = begun.has(document) ? [] : parentsIn(document).map((name) => byName.get(name));
-    begun.add(document);
-    const left = parents.filter((parent) => parent !== undefined && !begun.has(parent)) as Document[];
-    open.push(...left);
+  const visited = new Set<Document>();
+  const stack = documents.toReversed();
+  for (let document = stack.at(-1); document !== undefined; document = stack.at(-1)) {
+    const parents = visited.has(document) ? [] : parentsIn(document).map((name) => byName.get(name));
+    visited.add(document);
+    const left = parents.filter((parent) => parent !== undefined && !visited.has(parent)) as Document[];
+    stack.push(...left);
     if (left.length > 0) continue;
     ordered.add(document);
-    open.pop();
+    stack.pop();
   }
   return [...ordered];
 }

@@ -1,14 +1,14 @@
 /** Job pauses. Scheduled times during a pause are skipped, but manual runs still start. */
 
-import type { Signed } from './caller.ts';
+import type { Attributed } from './caller.ts';
 import { parseDuration } from './duration.ts';
-import { readDay, readInstantIn, type WallClock } from './instant.ts';
+import { readInstantIn, readRelativeDate, type WallClock } from './instant.ts';
 import type { Job } from './job.ts';
 import { nextInstant } from './next.ts';
 import { parseSchedule } from './schedule.ts';
 import type { ZoneTable } from './zone.ts';
 
-export interface Pause extends Signed {
+export interface Pause extends Attributed {
   readonly sinceMs: number;
   /** Scheduled times at or after this instant run again. Null if the pause is indefinite. */
   readonly untilMs: number | null;
@@ -28,11 +28,11 @@ export function pausesOf(
   own: Pause | null,
   shared: readonly SharedPause[],
 ): readonly (Pause & { readonly label?: Label | null })[] {
-  const meant = shared.filter(({ label }) => label === null || metadata?.[label[0]] === label[1]);
-  return own === null ? meant : [own, ...meant];
+  const matching = shared.filter(({ label }) => label === null || metadata?.[label[0]] === label[1]);
+  return own === null ? matching : [own, ...matching];
 }
 
-export function isOver({ untilMs }: Pause, nowMs: number): boolean {
+export function hasPauseEnded({ untilMs }: Pause, nowMs: number): boolean {
   return untilMs !== null && untilMs <= nowMs;
 }
 
@@ -40,29 +40,29 @@ export function isOver({ untilMs }: Pause, nowMs: number): boolean {
  * Returns the last paused millisecond, or -Infinity without a pause. A pause that has ended still counts, so that its
  * undecided scheduled times are skipped.
  */
-export function heldUntilMs(pauses: readonly Pause[]): number {
+export function pausedThroughMs(pauses: readonly Pause[]): number {
   return Math.max(
     ...pauses.map(({ untilMs }) => (untilMs === null ? Number.POSITIVE_INFINITY : untilMs - 1)),
     Number.NEGATIVE_INFINITY,
   );
 }
 
-export const UNTIL = 'a time to come, such as 2h, 06:00, Monday 06:00, tomorrow 12:00 or 2026-12-24 18:00';
+export const UNTIL_SYNTAX = 'a time to come, such as 2h, 06:00, Monday 06:00, tomorrow 12:00 or 2026-12-24 18:00';
 
 /** Parses a future time. Returns undefined if the text is invalid or the time has passed. */
 export function readUntil(text: string, nowMs: number, zone: ZoneTable): number | undefined {
-  const untilMs = readEnd(text, { nowMs, zone });
+  const untilMs = readEndTime(text, { nowMs, zone });
   return untilMs !== undefined && untilMs > nowMs ? untilMs : undefined;
 }
 
 /**
  * Parses a time, which may be past, or returns undefined. A time of day means its next occurrence in the clock's zone.
  */
-export function readEnd(text: string, clock: WallClock): number | undefined {
+export function readEndTime(text: string, clock: WallClock): number | undefined {
   const { nowMs, zone } = clock;
   return (
     readInstantIn(text, zone) ??
-    readDay(text)?.(clock) ??
+    readRelativeDate(text)?.(clock) ??
     afterDuration(text, nowMs) ??
     nextTimeOfDay(text, nowMs, zone)
   );

@@ -6,9 +6,9 @@
  */
 import type { Calendar } from './calendar.ts';
 import { DAY_SECONDS, dayNumberOf, daysInMonth } from './civil-date.ts';
-import { isAmong, MOVED_DAYS_MAX, movedDay, movedDays } from './closures.ts';
+import { includesDay, MOVED_DAYS_MAX, movedDay, movedDays } from './closures.ts';
 import type { MonthDays } from './month-days.ts';
-import { type CronLines, nextWallSecond } from './wall-lines.ts';
+import { type CronList, nextWallSecond } from './wall-lines.ts';
 
 export type Pin = readonly [scheduledDay: number, runDay: number];
 
@@ -21,7 +21,7 @@ export interface DayMoves {
 }
 
 /** Returns the pins for a change from `before` to `after` at the wall-clock second `now`. */
-export function pinsAfterChange(lines: CronLines, before: DayMoves, after: DayMoves, now: number): readonly Pin[] {
+export function pinsAfterChange(lines: CronList, before: DayMoves, after: DayMoves, now: number): readonly Pin[] {
   const today = Math.floor(now / DAY_SECONDS);
   const pinned = new Map(before.pins);
   const nearby = Array.from({ length: 2 * MOVED_DAYS_MAX + 1 }, (_, index) => today - MOVED_DAYS_MAX + index);
@@ -46,7 +46,7 @@ export function runDays(scheduled: MonthDays, { calendars, direction, pins }: Da
   const unpinned: MonthDays = (year, month) =>
     pins.reduce((days, [day]) => days & ~bitOf(day, year, month), scheduled(year, month));
   const moved = direction === null ? unpinned : movedDays(unpinned, calendars, direction);
-  const own = pins.filter(([day]) => isAmong(scheduled, day));
+  const own = pins.filter(([day]) => includesDay(scheduled, day));
   return (year, month) => own.reduce((days, [, day]) => days | bitOf(day, year, month), moved(year, month));
 }
 

@@ -1,5 +1,5 @@
 /** Selects the nodes for a run, based on the job's tags, their counts and `targets`. */
-import type { Fault } from '../base/errors.ts';
+import type { ValidationError } from '../base/errors.ts';
 import type { Random } from '../base/random.ts';
 import type { Job } from './job.ts';
 import { type HasExecutors, hasExecutor } from './node-executors.ts';
@@ -29,7 +29,7 @@ export interface PlacementNode {
 export const COUNT_MAX = 1_000;
 
 /** A value may end in `:<count>`. A non-numeric count is an error, whereas Dkron runs such a job nowhere. */
-export function parseTags(tags: Job['tags']): ParsedTags | { readonly type: 'fault'; readonly fault: Fault } {
+export function parseTags(tags: Job['tags']): ParsedTags | { readonly type: 'fault'; readonly fault: ValidationError } {
   const conditions: [string, string][] = [];
   let count: number | null = null;
   for (const [key, text] of Object.entries(tags ?? {})) {
@@ -68,7 +68,9 @@ export function matchesTags(node: { readonly tags: Tags }, conditions: Tags): bo
 }
 
 function hasTags(tags: Tags, wanted: readonly (readonly [string, string])[], hasForms = true): boolean {
-  return wanted.every(([key, value]) => meetsTag(Object.hasOwn(tags, key) ? tags[key] : undefined, value, hasForms));
+  return wanted.every(([key, value]) =>
+    matchesSelector(Object.hasOwn(tags, key) ? tags[key] : undefined, value, hasForms),
+  );
 }
 
 /**
@@ -97,12 +99,15 @@ export function wantedTargets(
 }
 
 /** Whether the job runs on every matching node. */
-export function isOnAll({ tags, targets }: Pick<Job, 'tags' | 'targets'>, defaultTargets: number | 'all'): boolean {
+export function runsOnAllNodes(
+  { tags, targets }: Pick<Job, 'tags' | 'targets'>,
+  defaultTargets: number | 'all',
+): boolean {
   const parsed = parseTags(tags);
   return parsed.type === 'tags' && wantedTargets(parsed.count, targets, defaultTargets) === 'all';
 }
 
-const FORMS = '<value>, <value>|<value>, !<value> or !<value>|<value>';
+const SELECTOR_SYNTAX = '<value>, <value>|<value>, !<value> or !<value>|<value>';
 const SHOWN_MAX = 200;
 
 /**
@@ -110,7 +115,7 @@ const SHOWN_MAX = 200;
  * them), `!web` or `!web|db` (none of them, or no such tag). An exact match always succeeds, because values may contain
  * `|` and `!`. Without `hasForms`, only an exact match does.
  */
-export function meetsTag(value: string | undefined, wanted: string, hasForms = true): boolean {
+export function matchesSelector(value: string | undefined, wanted: string, hasForms = true): boolean {
   if (value === wanted) return true;
   if (!hasForms) return false;
   if (wanted.startsWith('!')) return value === undefined || !wanted.slice(1).split('|').includes(value);
@@ -118,15 +123,15 @@ export function meetsTag(value: string | undefined, wanted: string, hasForms = t
 }
 
 /** Validates a tag selector whose count has been removed. */
-export function tagValueFault(tag: string, wanted: string): Fault | null {
+export function validateSelector(tag: string, wanted: string): ValidationError | null {
   const isNot = wanted.startsWith('!');
   const values = (isNot ? wanted.slice(1) : wanted).split('|');
-  const message = faultOf(values, isNot);
+  const message = selectorProblem(values, isNot);
   if (message === null) return null;
-  return { field: `tags.${tag}`, value: wanted.slice(0, SHOWN_MAX), allowed: FORMS, message };
+  return { field: `tags.${tag}`, value: wanted.slice(0, SHOWN_MAX), allowed: SELECTOR_SYNTAX, message };
 }
 
-function faultOf(values: readonly string[], isNot: boolean): string | null {
+function selectorProblem(values: readonly string[], isNot: boolean): string | null {
   if (isNot && values.length === 1 && values[0] === '') return "a value must follow the '!'";
   // The empty string on its own is a valid tag value.
   if (values.length > 1 && values.includes('')) return "there must be a value on both sides of each '|'";
@@ -190,13 +195,13 @@ function takeEmptiest(nodes: readonly PlacementNode[], number: number, random: R
     const most = Math.max(...byFreeSlots.keys());
     const alike = byFreeSlots.get(most) ?? [];
     byFreeSlots.delete(most);
-    taken.push(...draw(alike, Math.min(number - taken.length, alike.length), random));
+    taken.push(...sample(alike, Math.min(number - taken.length, alike.length), random));
   }
   return taken;
 }
 
 /** Picks `number` items uniformly at random with a partial Fisher-Yates shuffle. */
-function draw(items: string[], number: number, random: Random): readonly string[] {
+function sample(items: string[], number: number, random: Random): readonly string[] {
   for (let index = 0; index < number; index += 1) {
     const chosen = index + Math.floor(random() * (items.length - index));
     const item = items[chosen] as string;

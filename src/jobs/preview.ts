@@ -1,9 +1,9 @@
 /** Previews the next times of a schedule, in local time and UTC, including the effects of DST transitions. */
 import { type FireSource, nextDue } from './catch-up.ts';
 import { writeInstant, writeInstantIn } from './instant.ts';
-import { STANDARD_RULE } from './next.ts';
-import { clockChanges } from './timing.ts';
-import { offsetAt, stretchAt, stretchEndMs, type ZoneTable } from './zone.ts';
+import { DEFAULT_DST_RULE } from './next.ts';
+import { dstTransitions } from './timing.ts';
+import { offsetAt, offsetPeriodAt, periodEndMs, type ZoneTable } from './zone.ts';
 
 export interface PreviewedTime {
   readonly atMs: number;
@@ -14,7 +14,7 @@ export interface PreviewedTime {
 }
 
 /** Scheduled times that fall into a DST gap. */
-export interface LeftOut {
+export interface SkippedByDst {
   /** The instant of the transition. */
   readonly atMs: number;
   /** The first skipped local time. It has no offset because it does not exist. */
@@ -26,7 +26,7 @@ export interface LeftOut {
 export interface Preview {
   readonly times: readonly PreviewedTime[];
   /** The gaps between the start of the preview and the last of `times`. */
-  readonly leftOut: readonly LeftOut[];
+  readonly leftOut: readonly SkippedByDst[];
 }
 
 /** Returns the first `count` times after the source's cursor. */
@@ -39,38 +39,38 @@ export function previewTimes(source: FireSource, count: number): Preview {
     atMs = nextDue({ ...source, cursorMs: atMs });
   }
   const fromMs = Math.max(source.cursorMs, source.startsAtMs ?? source.cursorMs);
-  return { times, leftOut: leftOutBetween(source, fromMs, times.at(-1)?.atMs ?? fromMs) };
+  return { times, leftOut: skippedBetween(source, fromMs, times.at(-1)?.atMs ?? fromMs) };
 }
 
-function leftOutBetween({ schedule, context }: FireSource, fromMs: number, toMs: number): readonly LeftOut[] {
-  const { zone, clockChange = STANDARD_RULE } = context;
+function skippedBetween({ schedule, context }: FireSource, fromMs: number, toMs: number): readonly SkippedByDst[] {
+  const { zone, clockChange = DEFAULT_DST_RULE } = context;
   if (schedule.type !== 'cron' || clockChange.missing === 'next') return [];
-  return clockChanges(schedule.lines, zone, fromMs, toMs)
+  return dstTransitions(schedule.lines, zone, fromMs, toMs)
     .filter(({ isForward }) => isForward)
     .map(({ atMs, localMs, count }) => {
-      return { atMs, local: onClock(localMs), count, clockChange: describeChange(atMs, zone) };
+      return { atMs, local: formatLocal(localMs), count, clockChange: describeChange(atMs, zone) };
     });
 }
 
 function changeOnDayOf(atMs: number, zone: ZoneTable): string | null {
-  const stretch = stretchAt(zone, atMs);
+  const period = offsetPeriodAt(zone, atMs);
   const day = dayOf(atMs, zone);
-  const changes = [stretchEndMs(zone, stretch - 1), stretchEndMs(zone, stretch)].filter(Number.isFinite);
+  const changes = [periodEndMs(zone, period - 1), periodEndMs(zone, period)].filter(Number.isFinite);
   const change = changes.find((changeMs) => dayOf(changeMs, zone) === day);
   return change === undefined ? null : describeChange(change, zone);
 }
 
 function describeChange(changeMs: number, zone: ZoneTable): string {
-  const before = onClock(changeMs + offsetAt(zone, changeMs - 1));
-  const after = onClock(changeMs + offsetAt(zone, changeMs));
+  const before = formatLocal(changeMs + offsetAt(zone, changeMs - 1));
+  const after = formatLocal(changeMs + offsetAt(zone, changeMs));
   return `from ${before.slice(11, 16)} to ${after.slice(11, 16)}`;
 }
 
 function dayOf(atMs: number, zone: ZoneTable): string {
-  return onClock(atMs + offsetAt(zone, atMs)).slice(0, 10);
+  return formatLocal(atMs + offsetAt(zone, atMs)).slice(0, 10);
 }
 
 /** Formats a local time, given as if it were UTC, without an offset. */
-function onClock(localMs: number): string {
+function formatLocal(localMs: number): string {
   return writeInstant(localMs).slice(0, -1);
 }

@@ -1,16 +1,16 @@
 /** SLA deadlines: by when a scheduled run must have started or succeeded. */
 import * as shapes from '../base/shape.ts';
-import { duration, type Kind } from './field-kinds.ts';
+import { duration, type FieldType } from './field-kinds.ts';
 
 /** Milliseconds after the scheduled time, or a time of day such as `06:30` (its next occurrence in the job's zone). */
 export type SucceedBy = number | string;
 
-export const PROMISE_MS_MAX = 31 * 86_400_000;
+export const DEADLINE_MS_MAX = 31 * 86_400_000;
 
 const TIME_OF_DAY = /^([01]?\d|2[0-3]):([0-5]\d)$/;
-const durations = duration(PROMISE_MS_MAX);
+const durations = duration(DEADLINE_MS_MAX);
 
-export const succeedBy: Kind<SucceedBy, string> = {
+export const succeedBy: FieldType<SucceedBy, string> = {
   type: 'duration or time of day',
   shape: shapes.text(),
   placeholder: '<time>',
@@ -30,7 +30,7 @@ export const succeedBy: Kind<SucceedBy, string> = {
 };
 
 /** Returns a cron expression that fires daily at this time. */
-export function lineOf(timeOfDay: string): string {
+export function dailyCronAt(timeOfDay: string): string {
   const [hour, minute] = timeOfDay.split(':').map(Number);
   return `${minute} ${hour} * * *`;
 }

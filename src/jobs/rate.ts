@@ -7,11 +7,11 @@ export interface Rate {
 }
 
 /** Starts per time slot, oldest first. A slot is a fraction of the rate's window, numbered from 1970. */
-export type Started = readonly (readonly [slot: number, count: number])[];
+export type StartCounts = readonly (readonly [slot: number, count: number])[];
 
-interface Rated {
+interface RateLimited {
   readonly rate?: Rate;
-  readonly started?: Started;
+  readonly started?: StartCounts;
 }
 
 /** Slots per window. A slot counts until it has left the window entirely, so the effective rate is up to 5% lower. */
@@ -21,15 +21,15 @@ const PER_MS_MIN = 1_000;
 const PER_MS_MAX = 86_400_000;
 const UNITS = { second: 1_000, minute: 60_000, hour: 3_600_000, day: 86_400_000 } as const;
 
-export const RATE = 'a count per period, such as 100/minute, 5/second or 10/30s';
+export const RATE_SYNTAX = 'a count per period, such as 100/minute, 5/second or 10/30s';
 
 /** Returns undefined if the text is invalid or out of range. */
 export function parseRate(text: string): Rate | undefined {
   const [, count = '', time = ''] = /^\s*(\d{1,7})\s*\/\s*(.+?)\s*$/.exec(text) ?? [];
   // A bare unit means one of that unit.
   const perMs = parseDuration(time) ?? parseDuration(`1${time}`) ?? 0;
-  const isRight = Number(count) >= 1 && Number(count) <= COUNT_MAX && perMs >= PER_MS_MIN && perMs <= PER_MS_MAX;
-  return isRight ? { count: Number(count), perMs } : undefined;
+  const isValid = Number(count) >= 1 && Number(count) <= COUNT_MAX && perMs >= PER_MS_MIN && perMs <= PER_MS_MAX;
+  return isValid ? { count: Number(count), perMs } : undefined;
 }
 
 export function writeRate({ count, perMs }: Rate): string {
@@ -37,7 +37,7 @@ export function writeRate({ count, perMs }: Rate): string {
   return `${count}/${unit ?? formatDuration(perMs)}`;
 }
 
-export function hasRoom(limit: Rated, wanted: number, nowMs: number, attempts = 1): boolean {
+export function rateAllows(limit: RateLimited, wanted: number, nowMs: number, attempts = 1): boolean {
   return wanted === 0 || limit.rate === undefined || freeAtMs(limit, wanted, nowMs, attempts) <= nowMs;
 }
 
@@ -45,7 +45,7 @@ export function hasRoom(limit: Rated, wanted: number, nowMs: number, attempts = 
  * Returns when `attempts` attempts of `wanted` units each may start, or Infinity if a single one exceeds the rate. If
  * they exceed it only in total, they start once the window is empty.
  */
-export function freeAtMs({ rate, started = [] }: Rated, wanted: number, nowMs: number, attempts = 1): number {
+export function freeAtMs({ rate, started = [] }: RateLimited, wanted: number, nowMs: number, attempts = 1): number {
   if (rate === undefined || wanted === 0) return nowMs;
   if (wanted > rate.count) return Number.POSITIVE_INFINITY;
   const counted = recent(started, rate, nowMs);
@@ -62,20 +62,20 @@ export function freeAtMs({ rate, started = [] }: Rated, wanted: number, nowMs: n
   return atMs;
 }
 
-export function withStarts<Limit extends Rated>(limit: Limit, count: number, nowMs: number): Limit {
+export function withStarts<Limit extends RateLimited>(limit: Limit, count: number, nowMs: number): Limit {
   const { rate, started = [] } = limit;
   if (rate === undefined || count === 0) return limit;
   const slot = Math.floor(nowMs / slotMs(rate));
   const counted = recent(started, rate, nowMs);
   const last = counted.at(-1);
   const isSame = last !== undefined && last[0] === slot;
-  const news = isSame
+  const updated = isSame
     ? [...counted.slice(0, -1), [slot, last[1] + count] as const]
     : [...counted, [slot, count] as const];
-  return { ...limit, started: news };
+  return { ...limit, started: updated };
 }
 
-function recent(started: Started, rate: Rate, nowMs: number): Started {
+function recent(started: StartCounts, rate: Rate, nowMs: number): StartCounts {
   const oldest = Math.floor(nowMs / slotMs(rate)) - SLOTS;
   return started.filter(([slot]) => slot >= oldest);
 }

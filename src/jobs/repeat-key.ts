@@ -12,7 +12,7 @@ export function storedKey(key: string): string {
 }
 
 /** Reverses `storedKey`. */
-export function shownKey(key: string): string {
+export function unescapeKey(key: string): string {
   return looksLikeRepeat(key) ? key.replace(/^'/, '') : key;
 }
 

@@ -1,8 +1,8 @@
 /** Retry policies: whether, when and on which node a finished attempt is retried. */
-import { type Fault, unreachable } from '../base/errors.ts';
+import { unreachable, type ValidationError } from '../base/errors.ts';
 import { parseDuration } from './duration.ts';
-import type { ExecutionOutcome, SaidRetry } from './execution.ts';
-import { choice, decimal, duration, type Kind, objectOf, orText, words } from './field-kinds.ts';
+import type { ExecutionOutcome, RetryHint } from './execution.ts';
+import { choice, decimal, duration, type FieldType, objectOf, orNumericString, words } from './field-kinds.ts';
 
 type RetryDecision =
   | { readonly type: 'none' }
@@ -29,30 +29,30 @@ interface RetryFields {
 }
 
 /** Whether the attempt would be retried if its node were lost. */
-export function isTriedWhenLost({ retries, onLost, retry }: RetryFields, attempt: number): boolean {
+export function isRetriedWhenLost({ retries, onLost, retry }: RetryFields, attempt: number): boolean {
   return decideRetry({ retries, onLost, retry, outcome: 'lost', attempt }).type === 'retry';
 }
 
 /** Whether the attempt would be retried if its node shut down gracefully. */
 export function isRetriedAfterStop(job: RetryFields, attempt: number): boolean {
-  return isTriedWhenLost(job, attempt) || decideRetry({ ...job, outcome: 'failed', attempt }).type === 'retry';
+  return isRetriedWhenLost(job, attempt) || decideRetry({ ...job, outcome: 'failed', attempt }).type === 'retry';
 }
 
 /** Returns a suffix for `its node died` that explains why the remaining retries were not used, or ''. */
-export function lostWords(
+export function describeLostRetry(
   job: RetryFields,
   { outcome, attempt }: { readonly outcome: string | null; readonly attempt: number },
 ): string {
-  if (outcome !== 'lost' || attempt > job.retries || isTriedWhenLost(job, attempt)) return '';
+  if (outcome !== 'lost' || attempt > job.retries || isRetriedWhenLost(job, attempt)) return '';
   return `; a lost attempt is tried again only ${job.retry === null ? 'with on_lost: retry' : 'if retry.on names lost'}`;
 }
 
 /** `attempt` is the number of attempts on this target that may have started, so refused attempts do not count. */
 export function decideRetry(
-  ended: { readonly outcome: ExecutionOutcome; readonly attempt: number; readonly retryInMs?: SaidRetry } & RetryFields,
+  ended: { readonly outcome: ExecutionOutcome; readonly attempt: number; readonly retryInMs?: RetryHint } & RetryFields,
 ): RetryDecision {
   const { outcome, attempt, retries, onLost, retry, retryInMs } = ended;
-  const policy = retry ?? STANDARD_RETRY;
+  const policy = retry ?? DEFAULT_RETRY;
   switch (outcome) {
     case 'succeeded':
     case 'cancelled':
@@ -76,18 +76,18 @@ export function decideRetry(
 }
 
 /** Parses a retry hint from user code: `false`, `no`, or a duration such as `5m`. Returns undefined if invalid. */
-export function readSaidRetry(said: unknown): SaidRetry | undefined {
-  if (said === false || said === 'no') return null;
-  const delayMs = typeof said === 'string' ? parseDuration(said) : undefined;
-  return delayMs === undefined || delayMs < 0 ? undefined : longestRetryMs(delayMs);
+export function readRetryHint(hint: unknown): RetryHint | undefined {
+  if (hint === false || hint === 'no') return null;
+  const delayMs = typeof hint === 'string' ? parseDuration(hint) : undefined;
+  return delayMs === undefined || delayMs < 0 ? undefined : capRetryDelayMs(delayMs);
 }
 
 /** Caps a delay requested by user code at one day. */
-export function longestRetryMs(delayMs: number): number {
+export function capRetryDelayMs(delayMs: number): number {
   return Math.min(DELAY_MS_MAX, Math.round(delayMs));
 }
 
-export const SAID_RETRY = 'false, or a duration such as 5m';
+export const RETRY_HINT_SYNTAX = 'false, or a duration such as 5m';
 
 /** The job field `retry`: which outcomes are retried, with what backoff, and on which node. */
 export interface RetryPolicy {
@@ -100,7 +100,7 @@ export interface RetryPolicy {
   readonly node: 'same' | 'other' | 'any';
 }
 
-export const STANDARD_RETRY: RetryPolicy = {
+export const DEFAULT_RETRY: RetryPolicy = {
   delayMs: 1_000,
   factor: 2,
   maxDelayMs: 30_000,
@@ -113,7 +113,7 @@ const FACTOR_MAX = 100;
 
 const PARTS = {
   delay: duration(DELAY_MS_MAX),
-  factor: orText(decimal(1, FACTOR_MAX)),
+  factor: orNumericString(decimal(1, FACTOR_MAX)),
   max_delay: duration(DELAY_MS_MAX),
   on: words('failed', 'timed-out', 'lost'),
   node: choice('same', 'other', 'any'),
@@ -121,21 +121,21 @@ const PARTS = {
 
 const parts = objectOf(PARTS);
 
-export const retryPolicy: Kind<RetryPolicy> = {
+export const retryPolicy: FieldType<RetryPolicy> = {
   ...parts,
-  read(value, field, faults) {
-    const read = parts.read(value, field, faults);
+  read(value, field, errors) {
+    const read = parts.read(value, field, errors);
     if (read === undefined) return undefined;
-    const { delay: delayMs = STANDARD_RETRY.delayMs, max_delay: longestMs } = read;
-    const maxDelayMs = longestMs ?? Math.max(delayMs, STANDARD_RETRY.maxDelayMs);
-    if (maxDelayMs < delayMs) faults.push(tooShort(`${field}.max_delay`, PARTS.max_delay.write(maxDelayMs)));
-    const { factor = STANDARD_RETRY.factor, on = STANDARD_RETRY.on, node = STANDARD_RETRY.node } = read;
+    const { delay: delayMs = DEFAULT_RETRY.delayMs, max_delay: longestMs } = read;
+    const maxDelayMs = longestMs ?? Math.max(delayMs, DEFAULT_RETRY.maxDelayMs);
+    if (maxDelayMs < delayMs) errors.push(tooShort(`${field}.max_delay`, PARTS.max_delay.write(maxDelayMs)));
+    const { factor = DEFAULT_RETRY.factor, on = DEFAULT_RETRY.on, node = DEFAULT_RETRY.node } = read;
     return { delayMs, factor, maxDelayMs, on, node };
   },
   write: ({ delayMs, factor, maxDelayMs, on, node }) =>
     parts.write({ delay: delayMs, factor, max_delay: maxDelayMs, on, node }),
 };
 
-function tooShort(field: string, value: unknown): Fault {
+function tooShort(field: string, value: unknown): ValidationError {
   return { field, value, allowed: 'at least retry.delay', message: 'is below retry.delay' };
 }

@@ -1,8 +1,8 @@
 /** Carillon's own job fields that control a run: placement, retries, limits, retention and notifications. */
 import { field } from './field.ts';
-import { choice, count, countOr, duration, flag, mapOf, orText, size, texts } from './field-kinds.ts';
+import { choice, count, countOr, duration, flag, mapOf, orNumericString, size, texts } from './field-kinds.ts';
 import { notify } from './notify.ts';
-import { PROMISE_MS_MAX, succeedBy } from './promise.ts';
+import { DEADLINE_MS_MAX, succeedBy } from './promise.ts';
 import { retryPolicy } from './retry.ts';
 
 const TARGETS_MAX = 1_000;
@@ -130,7 +130,7 @@ export const RUN_FIELDS = {
   }),
   limits: field({
     json: 'limits',
-    kind: mapOf(orText(count(1, UNITS_MAX)), {
+    kind: mapOf(orNumericString(count(1, UNITS_MAX)), {
       type: 'object of numbers',
       allowed: 'an object whose values are numbers',
     }),
@@ -173,7 +173,7 @@ export const RUN_FIELDS = {
   }),
   mustStartWithinMs: field({
     json: 'must_start_within',
-    kind: duration(PROMISE_MS_MAX),
+    kind: duration(DEADLINE_MS_MAX),
     standard: null,
     standardText: 'no deadline',
     meaning: 'SLA: report `not-started` if no run has started this long after a scheduled time',

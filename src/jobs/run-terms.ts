@@ -1,10 +1,10 @@
 export const RUN_KEY_BYTES_MAX = 255;
 export const PRIORITY_MAX = 9;
 /** Ten years. */
-export const TERM_MS_MAX = 10 * 366 * 86_400_000;
+export const ENQUEUE_DELAY_MS_MAX = 10 * 366 * 86_400_000;
 
 /** The options of an enqueue request: when the run starts, its priority, and how duplicates are handled. */
-export interface RunTerms {
+export interface EnqueueOptions {
   /** The start time. Default: immediately. */
   readonly atMs?: number;
   /** The delay from when the run is accepted. */
@@ -29,14 +29,14 @@ export const ON_SAME_KEY = ['keep', 'update', 'postpone', 'replace'] as const;
 export type OnSameKey = (typeof ON_SAME_KEY)[number];
 
 /** Fills in the job's defaults for the options that the request omits. */
-export function termsFor(
+export function withEnqueueDefaults(
   { delayMs, key, priority }: { readonly delayMs: number | null; readonly key: string; readonly priority: number },
-  said: RunTerms = {},
-): RunTerms {
+  requested: EnqueueOptions = {},
+): EnqueueOptions {
   return {
-    ...(delayMs === null || said.atMs !== undefined ? {} : { delayMs }),
+    ...(delayMs === null || requested.atMs !== undefined ? {} : { delayMs }),
     ...(key === '' ? {} : { key }),
     ...(priority === 0 ? {} : { priority }),
-    ...said,
+    ...requested,
   };
 }

@@ -3,13 +3,13 @@ import type { Job } from './job-fields.ts';
 import { joinVariables, writeVariables } from './variables.ts';
 
 /** A manual run's overrides of its job. `executorConfig` contains only the options that differ. */
-export interface RunChange extends Partial<Pick<Job, 'executor' | 'executorConfig' | 'tags' | 'targets'>> {
+export interface RunOverrides extends Partial<Pick<Job, 'executor' | 'executorConfig' | 'tags' | 'targets'>> {
   /** The name or id of the node that the run is pinned to. Since feature level 9. */
   readonly node?: string;
 }
 
 /** The overrides as the API creates them and the state machine stores them. */
-export interface SuppliedChange extends RunChange {
+export interface SuppliedOverrides extends RunOverrides {
   /** Since feature level 10. */
   readonly supplied?: Supplied;
 }
@@ -25,23 +25,23 @@ export interface Supplied {
 }
 
 /** Overrides are stored with each run, and many runs are kept. */
-export const RUN_CHANGE_BYTES_MAX = 64 * 1024;
+export const RUN_OVERRIDES_BYTES_MAX = 64 * 1024;
 
-export function withoutSupplied({ supplied: _supplied, ...change }: SuppliedChange): RunChange {
+export function withoutSupplied({ supplied: _supplied, ...change }: SuppliedOverrides): RunOverrides {
   return change;
 }
 
 /** Returns a key for the run's placement constraints. Runs of a job with equal keys can use the same nodes. */
-export function wantedNodes(change: RunChange | undefined, job: Pick<Job, 'executor'>): string {
+export function placementKey(change: RunOverrides | undefined, job: Pick<Job, 'executor'>): string {
   const { executor = job.executor, node, tags, targets } = change ?? {};
   return JSON.stringify([executor, node, tags, targets]);
 }
 
 /** A job with one run's overrides applied. */
-export type JobOfRun = Job & Pick<RunChange, 'node'>;
+export type JobOfRun = Job & Pick<RunOverrides, 'node'>;
 
 /** Applies a run's overrides. Environment variables are merged with the job's; everything else is replaced. */
-export function withRunChange(job: Job, change: RunChange | undefined): JobOfRun {
+export function withRunOverrides(job: Job, change: RunOverrides | undefined): JobOfRun {
   const given = change?.executorConfig;
   // If the job's executor has changed since, its options do not apply to this run.
   if (!given || change?.executor !== job.executor) return { ...job, ...change };
@@ -60,7 +60,7 @@ export type CauseName = keyof typeof CAUSE;
 export const CAUSE_NAMES = Object.keys(CAUSE) as readonly CauseName[];
 
 /** Whether the run was requested explicitly. Such runs can overlap other runs of their job and can have overrides. */
-export function isAskedFor(cause: Cause): boolean {
+export function isRequestedCause(cause: Cause): boolean {
   return cause !== CAUSE.schedule && cause !== CAUSE.parent;
 }
 
@@ -82,14 +82,14 @@ export type RunState =
   | 'cancelled'
   | 'missed';
 
-const OPEN: ReadonlySet<RunState> = new Set<RunState>(['delayed', 'pending', 'running']);
+const ACTIVE_STATES: ReadonlySet<RunState> = new Set<RunState>(['delayed', 'pending', 'running']);
 
 export function isFinished(state: RunState): boolean {
-  return !OPEN.has(state);
+  return !ACTIVE_STATES.has(state);
 }
 
 /** Derives a run's final state from the last attempt on each of its targets. */
-export function judgeRun(counts: {
+export function finalRunState(counts: {
   readonly succeeded: number;
   readonly failed: number;
   readonly cancelled: number;
@@ -101,14 +101,14 @@ export function judgeRun(counts: {
 }
 
 /** The nodes that a run on all nodes skipped because an earlier run of the job was still running there. */
-export interface LeftOut {
+export interface SkippedNodes {
   /** Node names; may be truncated. */
   readonly nodes: readonly string[];
   readonly count: number;
 }
 
 /** Why a run could not be placed: counts of the live nodes that matched the job's tags. */
-export interface Lack {
+export interface NodeShortage {
   readonly matching: number;
   /** Nodes without a free slot, or low on disk space. */
   readonly full: number;

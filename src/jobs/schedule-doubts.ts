@@ -22,27 +22,27 @@ const PARTS: readonly Part[] = [
 ];
 
 /** `text` is the source text of `schedule`. */
-export function scheduleDoubts(text: string, schedule: Schedule): readonly string[] {
+export function scheduleWarnings(text: string, schedule: Schedule): readonly string[] {
   if (schedule.type !== 'cron') return [];
   const { lines } = schedule;
   // Use the values that `H` and `~` resolved to for this job.
   const written = dependsOnName(text) ? lines.map((line) => line.text).join('\n') : withoutComments(text).trim();
-  return (lines.length > 1 ? written.split('\n') : [written]).flatMap(lineDoubts);
+  return (lines.length > 1 ? written.split('\n') : [written]).flatMap(expressionWarnings);
 }
 
-function lineDoubts(written: string): readonly string[] {
+function expressionWarnings(written: string): readonly string[] {
   const line = written.trim().replace(/^(?:CRON_)?TZ=\S+\s+/i, '');
   if (line.startsWith('@') || line === '') return [];
   // The year field does not affect these checks.
   const fields = line.split(/\s+/).slice(0, 6);
   const parts = PARTS.slice(-fields.length);
-  const doubts = [
+  const warnings = [
     tooOften(fields),
-    ...fields.flatMap((field, place) => field.split(',').map((item) => strayStep(item, parts[place] as Part))),
+    ...fields.flatMap((field, index) => field.split(',').map((item) => misleadingStep(item, parts[index] as Part))),
     weekdayOfMonth(fields),
     yearAtEnd(fields) ?? weekdaysOfQuartz(fields),
   ];
-  return doubts.filter((doubt) => doubt !== undefined);
+  return warnings.filter((warning) => warning !== undefined);
 }
 
 const STAR = /^[*?](?:\/1)?$/;
@@ -59,11 +59,11 @@ function tooOften(fields: readonly string[]): string | undefined {
   const isSeconds = fields.length === 6 && STAR.test(fields[0] ?? '') && !short.every((field) => STAR.test(field));
   if (!isSeconds && meantShort === short) return undefined;
   const meant = [...(fields.length === 6 ? [isSeconds ? '0' : (fields[0] ?? '')] : []), ...meantShort].join(' ');
-  return compared(fields, '', meant);
+  return suggestInstead(fields, '', meant);
 }
 
 /** Describes what the expression does (followed by `why`) and what `meant` would do. Undefined if either is invalid. */
-function compared(fields: readonly string[], why: string, meant: string): string | undefined {
+function suggestInstead(fields: readonly string[], why: string, meant: string): string | undefined {
   const line = fields.join(' ');
   const [does, wanted] = [parseSchedule(line), parseSchedule(meant)];
   if (does.type === 'fault' || wanted.type === 'fault') return undefined;
@@ -76,13 +76,13 @@ function weekdaysOfQuartz(fields: readonly string[]): string | undefined {
   if (fields.at(-3) !== '?' || !/^[1-7](?:L|#\d|[-,/][1-7])*$/i.test(weekdays)) return undefined;
   // Steps and the number after `#` are not weekdays.
   const meant = [...fields.slice(0, -1), weekdays.replace(/(?<![/#])\d/g, (day) => String(Number(day) - 1))].join(' ');
-  return compared(fields, ', since 0 is Sunday and 1 is Monday, unlike in Quartz', meant);
+  return suggestInstead(fields, ', since 0 is Sunday and 1 is Monday, unlike in Quartz', meant);
 }
 
 /** Detects the AWS format, which has no seconds and ends with the year, as in `0 9 ? * 2-6 *`. */
 function yearAtEnd(fields: readonly string[]): string | undefined {
   if (fields.length !== 6 || (fields[2] !== '?' && fields[4] !== '?')) return undefined;
-  return compared(fields, ', since the first of six fields is the second', fields.slice(0, 5).join(' '));
+  return suggestInstead(fields, ', since the first of six fields is the second', fields.slice(0, 5).join(' '));
 }
 
 /** Replaces leading wildcard minute and hour fields with 0 if a specific hour or day follows. */
@@ -90,13 +90,13 @@ function withZeros(fields: readonly string[]): readonly string[] {
   const open = fields.findIndex((field) => !STAR.test(field));
   const first = fields[open] ?? '';
   if (open < 1 || first.split(',').some((item) => SPAN.test(item))) return fields;
-  return fields.map((field, place) => (place < Math.min(open, 2) ? '0' : field));
+  return fields.map((field, index) => (index < Math.min(open, 2) ? '0' : field));
 }
 
 /**
  * Detects steps that do not act as intervals: `*\/90` matches only the first value, and `*\/45` leaves a 15-minute gap.
  */
-function strayStep(item: string, { name, low, high, unit }: Part): string | undefined {
+function misleadingStep(item: string, { name, low, high, unit }: Part): string | undefined {
   const [, span = '', firstText, lastText, stepText] = /^([*?]|(\d+)(?:-(\d+))?)\/(\d+)$/.exec(item) ?? [];
   const step = Number(stepText ?? 1);
   const first = Number(firstText ?? low);
@@ -122,5 +122,5 @@ function weekdayOfMonth(fields: readonly string[]): string | undefined {
   const [days = '', month = '', weekday = ''] = fields.slice(-3);
   const week = WEEKS.get(days);
   if (week === undefined || !/^(?:\d|[a-z]{3})$/i.test(weekday)) return undefined;
-  return compared(fields, '', [...fields.slice(0, -3), '*', month, `${weekday}${week}`].join(' '));
+  return suggestInstead(fields, '', [...fields.slice(0, -3), '*', month, `${weekday}${week}`].join(' '));
 }

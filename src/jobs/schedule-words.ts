@@ -4,7 +4,7 @@
  */
 import { unreachable } from '../base/errors.ts';
 import { writeInstant } from './instant.ts';
-import type { CronLine, MovingDay } from './month-days.ts';
+import type { Cron, RelativeDay } from './month-days.ts';
 import type { Schedule } from './schedule.ts';
 
 export function describeSchedule(schedule: Schedule): string {
@@ -16,13 +16,13 @@ export function describeSchedule(schedule: Schedule): string {
     case 'every':
       return `${every(schedule.intervalMs / 1_000)}, counted from when the job was first stored`;
     case 'cron':
-      return schedule.lines.map(describeLine).join('; ');
+      return schedule.lines.map(describeCron).join('; ');
     default:
       return unreachable(schedule);
   }
 }
 
-function describeLine(line: CronLine): string {
+function describeCron(line: Cron): string {
   const { text, isAllDay } = describeTimes(line);
   const days = describeDays(line);
   if (days === EVERY_DAY && isAllDay) return text;
@@ -37,10 +37,10 @@ const NAMED_MAX = 3;
 const LISTED_MAX = 6;
 
 /** `isAllDay` is set if the text already implies that the times span the whole day. */
-function describeTimes(line: CronLine): { readonly text: string; readonly isAllDay: boolean } {
+function describeTimes(line: Cron): { readonly text: string; readonly isAllDay: boolean } {
   const hours = members(24, (hour) => isBit(line.hours, hour));
-  const minutes = members(60, (minute) => isOfSixty(line.minutes, minute));
-  const seconds = members(60, (second) => isOfSixty(line.seconds, second));
+  const minutes = members(60, (minute) => hasBit60(line.minutes, minute));
+  const seconds = members(60, (second) => hasBit60(line.seconds, second));
   const inHour = minutes.flatMap((minute) => seconds.map((second) => minute * 60 + second));
   const times = hours.flatMap((hour) => inHour.map((second) => hour * HOUR_SECONDS + second));
   if (times.length <= NAMED_MAX) return { text: `at ${list(times.map(clock))}`, isAllDay: false };
@@ -97,7 +97,7 @@ function describeHours(hours: readonly number[], inHour: readonly number[]): str
   );
 }
 
-function describeDays(line: CronLine): string {
+function describeDays(line: Cron): string {
   const days = members(32, (day) => day > 0 && isBit(line.daysOfMonth, day - 1));
   // Here the week starts on Monday.
   const weekdays = members(7, (day) => isBit(line.weekdays, (day + 1) % 7));
@@ -111,20 +111,20 @@ function describeDays(line: CronLine): string {
 
   const onWeekdays = [
     ...(weekdays.length === 0 ? [] : [named(weekdays, WEEKDAYS, line.eitherDay || isAnyDay ? 'every' : 'on')]),
-    ...line.movingWeekdays.map((day) => `on the ${describeMoving(day)} of the month`),
+    ...line.movingWeekdays.map((day) => `on the ${describeRelativeDay(day)} of the month`),
   ].join(' and ');
   if (isAnyDay) return `${onWeekdays}${when}`;
   const numbered = `${days.length === 1 ? 'day' : 'days'} ${list(spansOf(days).map(numbers))}`;
   const onDays = [
     ...(days.length === 0 ? [] : [numbered]),
-    ...line.movingDays.map((day) => `the ${describeMoving(day)}`),
+    ...line.movingDays.map((day) => `the ${describeRelativeDay(day)}`),
   ];
   const also = isAnyWeekday ? '' : `${line.eitherDay ? ' and also' : ', but only'} ${onWeekdays}`;
   return `on ${list(onDays)} of the month${also}${when}`;
 }
 
 /** Returns a phrase such as `last day`, `third Friday` or `weekday nearest to day 15`. */
-function describeMoving({ nth, weekday, isNearest }: MovingDay): string {
+function describeRelativeDay({ nth, weekday, isNearest }: RelativeDay): string {
   if (weekday !== null) return `${ORDINALS.at(nth > 0 ? nth - 1 : nth)} ${WEEKDAYS[(weekday + 6) % 7]}`;
   if (nth === -1) return isNearest ? 'last weekday' : 'last day';
   const day = nth > 0 ? `day ${nth}` : `day ${-1 - nth} before the last`;
@@ -167,9 +167,9 @@ function spansOf(values: readonly number[]): readonly (readonly [number, number]
 
 /** Returns a phrase such as `from May to July` or `in May and July`. */
 function named(values: readonly number[], names: readonly string[], preposition: string): string {
-  const words = values.map((value) => names[value] ?? '');
-  if (words.length < 3 || stepOf(values) !== 1) return `${preposition} ${list(words)}`;
-  return `from ${words[0]} to ${words.at(-1)}`;
+  const phrases = values.map((value) => names[value] ?? '');
+  if (phrases.length < 3 || stepOf(values) !== 1) return `${preposition} ${list(phrases)}`;
+  return `from ${phrases[0]} to ${phrases.at(-1)}`;
 }
 
 function numbers([from, to]: readonly [number, number]): string {
@@ -185,8 +185,8 @@ function two(number: number): string {
   return String(number).padStart(2, '0');
 }
 
-function list(words: readonly string[]): string {
-  return words.length < 2 ? words.join() : `${words.slice(0, -1).join(', ')} and ${words.at(-1)}`;
+function list(phrases: readonly string[]): string {
+  return phrases.length < 2 ? phrases.join() : `${phrases.slice(0, -1).join(', ')} and ${phrases.at(-1)}`;
 }
 
 function members(limit: number, isMember: (value: number) => boolean): readonly number[] {
@@ -197,6 +197,6 @@ function isBit(bits: number, position: number): boolean {
   return ((bits >>> position) & 1) === 1;
 }
 
-function isOfSixty(set: CronLine['seconds'], value: number): boolean {
+function hasBit60(set: Cron['seconds'], value: number): boolean {
   return value < 30 ? isBit(set.low, value) : isBit(set.high, value - 30);
 }

@@ -2,7 +2,7 @@
  * A cluster-wide concurrency limit, such as for database connections. Each run holds some units while it is running.
  */
 import type { Job } from './job.ts';
-import { freeAtMs, hasRoom, type Rate, type Started, withStarts, writeRate } from './rate.ts';
+import { freeAtMs, type Rate, rateAllows, type StartCounts, withStarts, writeRate } from './rate.ts';
 
 export interface SharedLimit {
   readonly name: string;
@@ -12,7 +12,7 @@ export interface SharedLimit {
   /** Limits how many units may be acquired per period, regardless of releases. Since feature level 9. */
   readonly rate?: Rate;
   /** Recent acquisitions, for enforcing `rate`. */
-  readonly started?: Started;
+  readonly started?: StartCounts;
 }
 
 /** A partial update: absent properties are left unchanged. */
@@ -29,28 +29,30 @@ export type Units = NonNullable<Job['limits']>;
 
 /** Deleted limits block nothing. `attempts` is the number of nodes that the run starts on, or 0 if not known yet. */
 export function hasUnits(limits: readonly SharedLimit[], wanted: Units | null, nowMs: number, attempts = 1): boolean {
-  return wanted === null || (areFree(limits, wanted) && isInRate(limits, wanted, nowMs, attempts));
+  return wanted === null || (hasFreeUnits(limits, wanted) && ratesAllow(limits, wanted, nowMs, attempts));
 }
 
 /** Checks only the units, not the rate limits. */
-export function areFree(limits: readonly SharedLimit[], wanted: Units): boolean {
+export function hasFreeUnits(limits: readonly SharedLimit[], wanted: Units): boolean {
   return limits.every(({ name, units, used }) => used + (unitsOf(wanted, name) ?? Number.NEGATIVE_INFINITY) <= units);
 }
 
 /** Checks only the rate limits, as for the retry of a run that already holds its units. */
-export function isInRate(limits: readonly SharedLimit[], wanted: Units | null, nowMs: number, attempts = 1): boolean {
-  return wanted === null || limits.every((limit) => hasRoom(limit, unitsOf(wanted, limit.name) ?? 0, nowMs, attempts));
+export function ratesAllow(limits: readonly SharedLimit[], wanted: Units | null, nowMs: number, attempts = 1): boolean {
+  return (
+    wanted === null || limits.every((limit) => rateAllows(limit, unitsOf(wanted, limit.name) ?? 0, nowMs, attempts))
+  );
 }
 
 /** Returns when the rate limits will allow the attempts, or Infinity if no rate limit is delaying them. */
-export function inRateAtMs(limits: readonly SharedLimit[], wanted: Units, nowMs: number, attempts = 1): number {
+export function ratesAllowAtMs(limits: readonly SharedLimit[], wanted: Units, nowMs: number, attempts = 1): number {
   const times = limits.map((limit) => freeAtMs(limit, unitsOf(wanted, limit.name) ?? 0, nowMs, attempts));
   const atMs = Math.max(...times, nowMs);
   return atMs > nowMs ? atMs : Number.POSITIVE_INFINITY;
 }
 
 /** Counts starting attempts against the rate limits. */
-export function withStarted(
+export function withAttemptsStarted(
   limits: readonly SharedLimit[],
   units: Units,
   nowMs: number,
@@ -60,13 +62,13 @@ export function withStarted(
 }
 
 /** Returns the limits after a run has started: its units are acquired and counted against the rate limits. */
-export function withBegun(
+export function withRunStarted(
   limits: readonly SharedLimit[],
   units: Units,
   nowMs: number,
   attempts: number,
 ): readonly SharedLimit[] {
-  return withStarted(withTaken(limits, units), units, nowMs, attempts);
+  return withAttemptsStarted(withUnitsAcquired(limits, units), units, nowMs, attempts);
 }
 
 /** Returns the first limit that can never satisfy the run, or undefined if the run only needs to wait. */
@@ -97,7 +99,7 @@ export function unknownLimit(limits: readonly SharedLimit[], wanted: Units | nul
 }
 
 /** Acquires the units, or releases them if `sign` is -1. */
-export function withTaken<Limit extends Omit<SharedLimit, 'units'>>(
+export function withUnitsAcquired<Limit extends Omit<SharedLimit, 'units'>>(
   limits: readonly Limit[],
   units: Units,
   sign: 1 | -1 = 1,

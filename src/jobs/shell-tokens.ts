@@ -19,7 +19,7 @@ export const OPERATORS: ReadonlySet<string> = new Set(['|', '|&', '||', '&&', ';
  * Returns the first pipeline stage whose failure would go unnoticed, because a shell reports only the last stage's
  * status. Returns undefined if there is none or the command sets `pipefail`. Ignores `case` patterns.
  */
-export function unseenFailure(line: string): string | undefined {
+export function findMaskedPipeFailure(line: string): string | undefined {
   if (/\bset\s.*pipefail/.test(line)) return undefined;
   let found: string | undefined;
   let part = '';
@@ -48,7 +48,7 @@ const CANNOT_FAIL = /^\s*((echo|printf|yes|true|:)(\s|$)|cat\s*$|$)/;
  * Returns the first command started with `&` that is neither waited for nor redirected, so that the run ends without
  * it. Returns undefined if there is none.
  */
-export function leftRunning(line: string): string | undefined {
+export function findBackgroundCommand(line: string): string | undefined {
   let found: string | undefined;
   let part = '';
   for (const token of shellTokens(line.replace(ARITHMETIC, ''))) {
@@ -72,7 +72,7 @@ const ARITHMETIC = /\(\([^()]*\)\)/g;
  * Returns the interpreter in a shebang line, with the single argument that the kernel would pass. Returns null if there
  * is no shebang, or for a plain `#!/bin/sh`, which is the default anyway.
  */
-export function readFirstLine(command: string): readonly string[] | null {
+export function readShebang(command: string): readonly string[] | null {
   const [, program, argument = ''] = /^#![ \t]*([^\s]+)[ \t]*(.*)/.exec(command) ?? [];
   if (program === undefined) return null;
   // Trimming also removes the CR of a Windows line ending, which would break the program lookup.

@@ -28,7 +28,7 @@ export function splitWords(line: string): SplitLine | undefined {
     } else if (character === "'" || character === '"') {
       quote = character;
       isInWord = true;
-    } else if (BLANKS.has(character)) {
+    } else if (WHITESPACE.has(character)) {
       if (isInWord) words.push(word);
       word = '';
       isInWord = false;
@@ -52,11 +52,11 @@ export interface SplitLine {
   readonly operator: string | null;
 }
 
-const BLANKS: ReadonlySet<string> = new Set([' ', '\t', '\n', '\r']);
+const WHITESPACE: ReadonlySet<string> = new Set([' ', '\t', '\n', '\r']);
 const OPERATORS: ReadonlySet<string> = new Set([';', '&', '|', '<', '>']);
 const ESCAPED_IN_QUOTES: ReadonlySet<string> = new Set(['"', '\\', '$', '`']);
 
 /** Quotes a word for a shell, if necessary. */
-export function quoted(word: string): string {
+export function shellQuote(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

@@ -5,14 +5,14 @@
 import { crc32Of, mix32 } from '../base/hash.ts';
 
 /** For Jenkins' `H` and cron's `0~59` (random in cron). Returns 0 to `count` - 1. The seconds field has index 0. */
-export function spreadNumber(name: string, place: number, count: number): number {
-  return mix32(crc32Of(`${place} ${name}`)) % count;
+export function hashedValue(name: string, fieldIndex: number, count: number): number {
+  return mix32(crc32Of(`${fieldIndex} ${name}`)) % count;
 }
 
 /** For Dkron's `~`: based on the sum of the name's code points. */
-export function dkronNumber(name: string, place: number): number {
+export function dkronHashedValue(name: string, fieldIndex: number): number {
   const sum = [...name].reduce((total, character) => total + (character.codePointAt(0) ?? 0), 0);
-  const [count, first] = DKRON_RANGES[place] ?? [60, 0];
+  const [count, first] = DKRON_RANGES[fieldIndex] ?? [60, 0];
   return first + (sum % count);
 }
 

@@ -3,15 +3,15 @@
  */
 import { after } from './after-jobs.ts';
 import { field } from './field.ts';
-import { choice, count, duration, flag, type Kind, names, objectOf, text, textUpTo } from './field-kinds.ts';
+import { choice, count, duration, type FieldType, flag, names, objectOf, text, textUpTo } from './field-kinds.ts';
 import { inputs } from './inputs.ts';
 import { natsSubjects } from './nats-subjects.ts';
-import { PRIORITY_MAX, RUN_KEY_BYTES_MAX, TERM_MS_MAX } from './run-terms.ts';
+import { ENQUEUE_DELAY_MS_MAX, PRIORITY_MAX, RUN_KEY_BYTES_MAX } from './run-terms.ts';
 
 const CALENDARS_MAX = 10;
 const DAY_MS = 86_400_000;
 const RUNS_MAX = 1_000_000;
-const UNLESS_SAID = 'A request can override it';
+const CAN_OVERRIDE = 'A request can override it';
 
 const calendarNames = names(
   (text) => text.match(/[^\s,;]+/g) ?? [],
@@ -22,13 +22,13 @@ const calendarNames = names(
 const SECRET_CHARACTERS_MIN = 8;
 
 /** Anyone who knows the secret and can reach a server can start the job, so it must not be guessable. */
-const webhookSecret: Kind<string, string> = {
+const webhookSecret: FieldType<string, string> = {
   ...text,
-  read(value, field, faults) {
-    const secret = text.read(value, field, faults);
+  read(value, field, errors) {
+    const secret = text.read(value, field, errors);
     if (secret === undefined || secret === '' || secret.length >= SECRET_CHARACTERS_MIN) return secret;
     const allowed = `at least ${SECRET_CHARACTERS_MIN} characters, or secret:NAME for one that is stored`;
-    faults.push({ field, value: null, allowed, message: 'is too short, and can be guessed' });
+    errors.push({ field, value: null, allowed, message: 'is too short, and can be guessed' });
     return undefined;
   },
 };
@@ -140,10 +140,10 @@ export const START_FIELDS = {
   }),
   delayMs: field({
     json: 'delay',
-    kind: duration(TERM_MS_MAX),
+    kind: duration(ENQUEUE_DELAY_MS_MAX),
     standard: null,
     standardText: 'none',
-    meaning: `default delay for manual and enqueued runs, at most ten years. ${UNLESS_SAID}`,
+    meaning: `default delay for manual and enqueued runs, at most ten years. ${CAN_OVERRIDE}`,
     level: 9,
   }),
   key: field({
@@ -151,14 +151,14 @@ export const START_FIELDS = {
     kind: textUpTo(RUN_KEY_BYTES_MAX),
     standard: '',
     standardText: 'none',
-    meaning: `default deduplication key for manual and enqueued runs: only one run per key is active at a time. ${UNLESS_SAID}`,
+    meaning: `default deduplication key for manual and enqueued runs: only one run per key is active at a time. ${CAN_OVERRIDE}`,
     level: 9,
   }),
   priority: field({
     json: 'priority',
     kind: count(0, PRIORITY_MAX),
     standard: 0,
-    meaning: `default priority of manual and enqueued runs among the job's waiting runs. ${UNLESS_SAID}`,
+    meaning: `default priority of manual and enqueued runs among the job's waiting runs. ${CAN_OVERRIDE}`,
     level: 9,
   }),
 } as const;

@@ -1,20 +1,20 @@
 /** The single source of truth for what triggers a job automatically: its schedule, parent jobs or events. */
-import type { End } from './after-jobs.ts';
+import type { ParentOutcome } from './after-jobs.ts';
 import type { Job } from './job-fields.ts';
 import type { RunState } from './run.ts';
 
 /** The job fields that define triggers. Absent fields have their defaults. */
-export type Starting = Partial<
+export type TriggerFields = Partial<
   Pick<Job, 'parentJob' | 'after' | 'afterAny' | 'schedule' | 'webhookSecret' | 'natsSubjects'>
 >;
 
-export interface StartsBy {
+export interface JobTriggers {
   /** Whether the schedule applies. `parent_job` replaces the schedule, as in Dkron; `after` does not. */
   readonly isScheduled: boolean;
   /** The jobs that trigger this one when they finish, or that its scheduled runs wait for. */
   readonly parents: readonly string[];
   /** The outcome required of each parent. */
-  readonly ends: readonly End[];
+  readonly ends: readonly ParentOutcome[];
   /** Whether any one parent is enough, rather than all. */
   readonly isOneEnough: boolean;
   /** Empty if the job has no webhook. */
@@ -24,43 +24,48 @@ export interface StartsBy {
   /** Whether the job runs on a node when that node's machine boots. */
   readonly isOnBoot: boolean;
 }
-type ByTimesAndJobs = Omit<StartsBy, 'webhookSecret' | 'subjects' | 'isOnBoot'>;
+type ScheduleAndParents = Omit<JobTriggers, 'webhookSecret' | 'subjects' | 'isOnBoot'>;
 
-export const NO_PARENTS = { parentJob: '', after: null, afterAny: false } satisfies Starting;
-const BY_SCHEDULE = { isScheduled: true, parents: [], ends: [], isOneEnough: true } satisfies ByTimesAndJobs;
-const BY_HAND = /^\s*(?:@manually\s*)?$/i;
+export const NO_PARENTS = { parentJob: '', after: null, afterAny: false } satisfies TriggerFields;
+const BY_SCHEDULE = { isScheduled: true, parents: [], ends: [], isOneEnough: true } satisfies ScheduleAndParents;
+const MANUAL_SCHEDULE = /^\s*(?:@manually\s*)?$/i;
 
 const ON_BOOT = /^\s*@reboot\s*$/i;
 
-export function startsBy(job: Starting): StartsBy {
+export function triggersOf(job: TriggerFields): JobTriggers {
   const { webhookSecret = '', natsSubjects, schedule = '', parentJob = '' } = job;
   return {
     webhookSecret,
     subjects: natsSubjects ?? [],
     isOnBoot: parentJob === '' && ON_BOOT.test(schedule),
     // Keep the spread last: in Node 20, a field after a spread costs microseconds, and this is called often per run.
-    ...byTimesAndJobs(job),
+    ...scheduleAndParents(job),
   };
 }
 
-export function isStartedByHandAlone(job: Starting): boolean {
-  return startsBy(job).parents.length === 0 && !startsByEvents(job) && BY_HAND.test(job.schedule ?? '');
+export function isManualOnly(job: TriggerFields): boolean {
+  return triggersOf(job).parents.length === 0 && !hasEventTriggers(job) && MANUAL_SCHEDULE.test(job.schedule ?? '');
 }
 
 /** Whether webhooks or NATS messages trigger the job, in which case it needs no schedule. */
-export function startsByEvents(job: Starting): boolean {
-  const { webhookSecret, subjects } = startsBy(job);
+export function hasEventTriggers(job: TriggerFields): boolean {
+  const { webhookSecret, subjects } = triggersOf(job);
   return webhookSecret !== '' || subjects.length > 0;
 }
 
-function byTimesAndJobs({ parentJob = '', after = null, afterAny = false, schedule = '' }: Starting): ByTimesAndJobs {
+function scheduleAndParents({
+  parentJob = '',
+  after = null,
+  afterAny = false,
+  schedule = '',
+}: TriggerFields): ScheduleAndParents {
   if (after !== null) {
     // The stored form is `extract` or `load failed`.
     const parents = after.map((text) => text.split(' '));
     return {
-      isScheduled: !BY_HAND.test(schedule),
+      isScheduled: !MANUAL_SCHEDULE.test(schedule),
       parents: parents.map(([name = '']) => name),
-      ends: parents.map(([, end = 'succeeded']) => end as End),
+      ends: parents.map(([, end = 'succeeded']) => end as ParentOutcome),
       isOneEnough: afterAny || parents.length === 1,
     };
   }
@@ -68,7 +73,7 @@ function byTimesAndJobs({ parentJob = '', after = null, afterAny = false, schedu
   return { isScheduled: false, parents: [parentJob], ends: ['succeeded'], isOneEnough: true };
 }
 
-export function fits(end: End, state: RunState): boolean {
+export function satisfiesOutcome(end: ParentOutcome, state: RunState): boolean {
   const hasFailed = state === 'failed' || state === 'partially-failed';
   return end === 'ended' ? hasFailed || state === 'succeeded' : end === 'failed' ? hasFailed : state === end;
 }
@@ -78,30 +83,35 @@ export function fits(end: End, state: RunState): boolean {
  * each parent's latest matching result. It is checked again because the job may now require a different outcome.
  */
 export function missingParents(
-  job: Starting,
+  job: TriggerFields,
   arrived: readonly { readonly job: string; readonly state: RunState; readonly atMs: number }[],
   sinceMs: number,
 ): readonly string[] {
-  const { parents, ends, isOneEnough } = startsBy(job);
+  const { parents, ends, isOneEnough } = triggersOf(job);
   const missing = parents.filter(
-    (parent, place) =>
+    (parent, index) =>
       !arrived.some(
-        ({ job: name, state, atMs }) => name === parent && atMs >= sinceMs && fits(ends[place] as End, state),
+        ({ job: name, state, atMs }) =>
+          name === parent && atMs >= sinceMs && satisfiesOutcome(ends[index] as ParentOutcome, state),
       ),
   );
   return isOneEnough && missing.length < parents.length ? [] : missing;
 }
 
-const END_WORDS: Readonly<Record<End, string>> = { succeeded: 'success', failed: 'failure', ended: 'end' };
+const OUTCOME_NOUNS: Readonly<Record<ParentOutcome, string>> = {
+  succeeded: 'success',
+  failed: 'failure',
+  ended: 'end',
+};
 
 /** Describes the parent outcomes that trigger the job, as a phrase to follow "after". */
-export function parentWords(job: Starting): string {
-  const { isScheduled, parents, ends, isOneEnough } = startsBy(job);
-  const words = parents.map((name, place) => `${END_WORDS[ends[place] as End]} of ${name}`);
+export function describeParents(job: TriggerFields): string {
+  const { isScheduled, parents, ends, isOneEnough } = triggersOf(job);
+  const words = parents.map((name, index) => `${OUTCOME_NOUNS[ends[index] as ParentOutcome]} of ${name}`);
   // A scheduled run waits for one parent run that day, instead of following each one.
   return `${isOneEnough && !isScheduled ? 'each' : 'the'} ${words.join(isOneEnough ? ' or ' : ' and the ')}`;
 }
 
-export function parentField({ after = null }: Starting): 'after' | 'parent_job' {
+export function parentField({ after = null }: TriggerFields): 'after' | 'parent_job' {
   return after === null ? 'parent_job' : 'after';
 }

@@ -4,15 +4,15 @@
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { canonicalZone, createIntlZones, keepingTables } from './intl-zones.ts';
+import { cachedTables, canonicalZone, createIntlZones } from './intl-zones.ts';
 import { parseTzif } from './tzif.ts';
 import { isNewerData, type Zones } from './zone.ts';
 
 /** `TZDIR` is the standard override for the zoneinfo directory. */
 export function openZones(directory = process.env['TZDIR'] || '/usr/share/zoneinfo'): Zones {
-  const ofNode = createIntlZones();
+  const builtIn = createIntlZones();
   const version = versionIn(directory);
-  if (version === undefined || !isNewerData(version, ofNode.version)) return ofNode;
+  if (version === undefined || !isNewerData(version, builtIn.version)) return builtIn;
   // Read all files now (1 MB, about 20 ms), because they may be replaced while the node is running.
   const files = readFiles(directory);
   const names = new Map([...files.keys()].map((name) => [name.toLowerCase(), name]));
@@ -29,12 +29,12 @@ export function openZones(directory = process.env['TZDIR'] || '/usr/share/zonein
   return {
     version,
     source: directory,
-    names: [...new Set([...ofNode.names, ...[...files.keys()].filter((name) => name.includes('/'))])],
-    table: keepingTables(nameOf, (name) => parseTzif(name, files.get(name) ?? NOTHING) ?? ofNode.table(name)),
+    names: [...new Set([...builtIn.names, ...[...files.keys()].filter((name) => name.includes('/'))])],
+    table: cachedTables(nameOf, (name) => parseTzif(name, files.get(name) ?? EMPTY) ?? builtIn.table(name)),
   };
 }
 
-const NOTHING = new Uint8Array();
+const EMPTY = new Uint8Array();
 
 /** Debian and Alpine have the first file; macOS and FreeBSD have the second. */
 const VERSION_FILES = ['tzdata.zi', '+VERSION'];
@@ -48,7 +48,7 @@ function versionIn(directory: string): string | undefined {
 }
 
 function readText(path: string): string {
-  return Buffer.from(readBytes(path) ?? NOTHING).toString('latin1');
+  return Buffer.from(readBytes(path) ?? EMPTY).toString('latin1');
 }
 
 /** Returns undefined if the file is missing or unreadable, in which case Node's data is used. */

@@ -29,7 +29,7 @@ export interface Timeline {
 }
 
 /** The range (from, to], in whole milliseconds. */
-export interface Stretch {
+export interface TimelinePeriod {
   readonly fromMs: number;
   readonly toMs: number;
   readonly verdict: Verdict;
@@ -53,15 +53,15 @@ export function verdictAt(timeline: Timeline, atMs: number): { readonly verdict:
 
 const ALWAYS_OPEN = { isClosed: false, untilMs: Number.POSITIVE_INFINITY };
 
-export function stretchesOf(timeline: Timeline, fromMs: number, toMs: number): readonly Stretch[] {
-  const stretches: { fromMs: number; toMs: number; verdict: Verdict }[] = [];
+export function timelinePeriods(timeline: Timeline, fromMs: number, toMs: number): readonly TimelinePeriod[] {
+  const periods: { fromMs: number; toMs: number; verdict: Verdict }[] = [];
   for (let atMs = fromMs; atMs < toMs; ) {
     const { verdict, untilMs } = verdictAt(timeline, atMs + 1);
-    const last = stretches.at(-1);
+    const last = periods.at(-1);
     const endMs = Math.min(untilMs, toMs);
     if (last?.verdict === verdict) last.toMs = endMs;
-    else stretches.push({ fromMs: atMs, toMs: endMs, verdict });
+    else periods.push({ fromMs: atMs, toMs: endMs, verdict });
     atMs = endMs;
   }
-  return stretches;
+  return periods;
 }

@@ -1,18 +1,18 @@
 /** Validates a job's schedule, time zone and active period together. Saving and previewing a job share these checks. */
-import type { Fault } from '../base/errors.ts';
+import type { ValidationError } from '../base/errors.ts';
 import { CATCH_UP_WINDOW_MS } from './catch-up.ts';
-import { goDuration } from './duration.ts';
-import { oddTimeWarning, parseInstant, readInstantIn, writeInstant, writeInstantIn } from './instant.ts';
+import { toGoDuration } from './duration.ts';
+import { dstTimeWarning, parseInstant, readInstantIn, writeInstant, writeInstantIn } from './instant.ts';
 import type { Job } from './job.ts';
-import type { CronLine } from './month-days.ts';
+import type { Cron } from './month-days.ts';
 import { nextInstant } from './next.ts';
-import type { Timed } from './reading.ts';
-import { needsLevel9, parseSchedule, readAfter, type Schedule } from './schedule.ts';
-import { scheduleDoubts } from './schedule-doubts.ts';
-import { startsBy } from './starts-by.ts';
-import { type CronLines, countWallSeconds, nextWallSecond } from './wall-lines.ts';
+import type { ScheduledJob } from './reading.ts';
+import { needsLevel9, parseSchedule, readDkronAfter, type Schedule } from './schedule.ts';
+import { scheduleWarnings } from './schedule-doubts.ts';
+import { triggersOf } from './starts-by.ts';
+import { type CronList, countWallSeconds, nextWallSecond } from './wall-lines.ts';
 import { offsetAt, UTC, type Zones, type ZoneTable } from './zone.ts';
-import { mistakableZoneWarning, oldZoneWarning, ZONE, zoneMistake } from './zone-names.ts';
+import { legacyZoneWarning, misleadingZoneWarning, ZONE_SYNTAX, zoneError } from './zone-names.ts';
 
 export interface TimingContext {
   readonly zones: Zones;
@@ -22,13 +22,13 @@ export interface TimingContext {
 }
 
 export interface Timing {
-  readonly faults: readonly Fault[];
+  readonly faults: readonly ValidationError[];
   /** Null if the schedule is invalid, or if the job is triggered only by its parents. */
   readonly schedule: Schedule | null;
   readonly zone: ZoneTable;
 }
 
-type TimedJob = Pick<Job, 'timezone' | 'clockChange'> & Timed['job'];
+type TimedJob = Pick<Job, 'timezone' | 'clockChange'> & ScheduledJob['job'];
 
 /** Returns a schedule's time zone: its `TZ=` prefix, else the job's zone, else the cluster default. */
 export function zoneOf(schedule: Schedule, timezone: string, defaultZone: string): string {
@@ -46,12 +46,12 @@ export function withStoredSchedule<Zoned extends Pick<Job, 'schedule' | 'timezon
   job: Zoned,
   context: Pick<TimingContext, 'zones' | 'defaultZone'>,
 ): Zoned {
-  const after = readAfter(job.schedule);
+  const after = readDkronAfter(job.schedule);
   if (after !== undefined) return { ...job, ...after };
   const [, before = '', interval = ''] = EVERY.exec(job.schedule) ?? [];
-  const inGo = goDuration(interval);
+  const inGo = toGoDuration(interval);
   if (inGo !== undefined && inGo !== interval) return { ...job, schedule: `${before}${inGo}` };
-  const { time, table } = timeOnClock(job, context) ?? {};
+  const { time, table } = localAtTime(job, context) ?? {};
   const atMs = table && readInstantIn(time ?? '', table);
   // Validation reports the error later.
   if (table === undefined || typeof atMs !== 'number') return job;
@@ -59,22 +59,22 @@ export function withStoredSchedule<Zoned extends Pick<Job, 'schedule' | 'timezon
 }
 
 /** Warns if a DST transition skips or repeats the local time of an `@at` schedule. */
-export function oddAtWarnings(
+export function dstAtWarnings(
   job: Pick<Job, 'schedule' | 'timezone'>,
   context: Pick<TimingContext, 'zones' | 'defaultZone'>,
 ): readonly string[] {
-  const { time, table } = timeOnClock(job, context) ?? {};
-  const warning = table && oddTimeWarning(time ?? '', table);
+  const { time, table } = localAtTime(job, context) ?? {};
+  const warning = table && dstTimeWarning(time ?? '', table);
   return warning === undefined ? [] : [warning];
 }
 
-function timeOnClock(
+function localAtTime(
   { schedule, timezone }: Pick<Job, 'schedule' | 'timezone'>,
   { zones, defaultZone }: Pick<TimingContext, 'zones' | 'defaultZone'>,
 ) {
   const [, prefix = '', time] = AT.exec(schedule) ?? [];
   if (time === undefined || parseInstant(time) !== undefined) return undefined;
-  if (prefix !== '' && zoneMistake(zones, prefix) !== undefined) return undefined;
+  if (prefix !== '' && zoneError(zones, prefix) !== undefined) return undefined;
   return { time, table: zones.table(prefix || timezone || defaultZone) };
 }
 
@@ -82,27 +82,28 @@ const EVERY = /^(\s*(?:(?:CRON_)?TZ=\S+\s+)?@every\s+)(.*\S)\s*$/is;
 const AT = /^\s*(?:(?:CRON_)?TZ=(\S+)\s+)?@at\s+(.*\S)\s*$/is;
 
 export function checkTiming(job: TimedJob, { zones, defaultZone }: TimingContext): Timing {
-  const faults: Fault[] = [];
+  const errors: ValidationError[] = [];
   let zone: ZoneTable = UTC;
   let schedule: Schedule | null = null;
 
-  const mistake = job.timezone === '' ? undefined : zoneMistake(zones, job.timezone);
-  if (mistake !== undefined) faults.push({ field: 'timezone', value: job.timezone, allowed: ZONE, message: mistake });
+  const mistake = job.timezone === '' ? undefined : zoneError(zones, job.timezone);
+  if (mistake !== undefined)
+    errors.push({ field: 'timezone', value: job.timezone, allowed: ZONE_SYNTAX, message: mistake });
   // As in Dkron, a child job may have a schedule that is ignored. It must still be valid.
-  const { isScheduled } = startsBy(job);
+  const { isScheduled } = triggersOf(job);
   if (job.schedule !== '' || isScheduled) {
     const parsed = parseSchedule(job.schedule, job.name);
-    if (parsed.type === 'fault') faults.push(parsed.fault);
+    if (parsed.type === 'fault') errors.push(parsed.fault);
     else {
       const name = zoneOf(parsed.schedule, job.timezone, defaultZone);
       const table = zones.table(name);
       if (table !== undefined) zone = table;
       // The cluster's stored default zone stays valid, even under a name that new jobs may not use.
       const isKept = name === job.timezone || (name === defaultZone && table !== undefined);
-      const nameMistake = isKept ? undefined : zoneMistake(zones, name);
+      const nameMistake = isKept ? undefined : zoneError(zones, name);
       if (nameMistake !== undefined) {
         const message = `'${name.slice(0, 64)}' ${nameMistake}`;
-        faults.push({ field: 'schedule', value: job.schedule, allowed: ZONE, message });
+        errors.push({ field: 'schedule', value: job.schedule, allowed: ZONE_SYNTAX, message });
       }
       if (isScheduled) schedule = parsed.schedule;
     }
@@ -110,37 +111,35 @@ export function checkTiming(job: TimedJob, { zones, defaultZone }: TimingContext
   if (job.startsAtMs !== null && job.expiresAtMs !== null && job.startsAtMs >= job.expiresAtMs) {
     const value = writeInstant(job.expiresAtMs);
     const message = 'the job would expire before it starts';
-    faults.push({ field: 'expires_at', value, allowed: 'a time after starts_at', message });
+    errors.push({ field: 'expires_at', value, allowed: 'a time after starts_at', message });
   }
-  return { faults, schedule, zone };
+  return { faults: errors, schedule, zone };
 }
 
 /** Returns warnings about the schedule of a valid job. */
 export function timingWarnings(job: TimedJob, timing: Timing, context: TimingContext): readonly string[] {
   const { schedule } = timing;
-  const isOver = !startsBy(job).isScheduled && job.expiresAtMs !== null && job.expiresAtMs < context.nowMs;
+  const isOver = !triggersOf(job).isScheduled && job.expiresAtMs !== null && job.expiresAtMs < context.nowMs;
   if (isOver) return ['expires_at has passed: the job does not run after its parent'];
   // `@manually` is not meant to fire.
   if (schedule === null || schedule.type === 'manual') return [];
-  const warnings = [neverFiring(job, schedule, timing.zone, context.nowMs)];
+  const warnings = [neverFiresWarning(job, schedule, timing.zone, context.nowMs)];
   if (schedule.type === 'cron') {
     const zoneName = zoneOf(schedule, job.timezone, context.defaultZone);
-    warnings.push(oldZoneWarning(context.zones, zoneName) ?? mistakableZoneWarning(zoneName));
-    warnings.push(otherDaysInCron(job.schedule, schedule.lines[0]));
+    warnings.push(legacyZoneWarning(context.zones, zoneName) ?? misleadingZoneWarning(zoneName));
+    warnings.push(dayFieldsWarning(job.schedule, schedule.lines[0]));
     const fromMs = Math.max(context.nowMs, job.startsAtMs ?? 0);
     if (job.clockChange === null)
-      warnings.push(
-        clockChangeWarning(schedule.lines, timing.zone, fromMs, job.expiresAtMs ?? Number.POSITIVE_INFINITY),
-      );
+      warnings.push(dstWarning(schedule.lines, timing.zone, fromMs, job.expiresAtMs ?? Number.POSITIVE_INFINITY));
   }
-  return [...warnings.filter((warning) => warning !== undefined), ...scheduleDoubts(job.schedule, schedule)];
+  return [...warnings.filter((warning) => warning !== undefined), ...scheduleWarnings(job.schedule, schedule)];
 }
 
 export function pastTimeWarning(schedule: string): string {
   return `the time of '${schedule}' has passed: the job does not run by its schedule`;
 }
 
-function neverFiring(job: TimedJob, schedule: Schedule, zone: ZoneTable, nowMs: number): string | undefined {
+function neverFiresWarning(job: TimedJob, schedule: Schedule, zone: ZoneTable, nowMs: number): string | undefined {
   const atMs = schedule.type === 'at' ? schedule.atMs : Number.POSITIVE_INFINITY;
   if (atMs <= nowMs - CATCH_UP_WINDOW_MS) return pastTimeWarning(job.schedule);
   // A time within the last minute still runs.
@@ -157,7 +156,7 @@ function neverFiring(job: TimedJob, schedule: Schedule, zone: ZoneTable, nowMs: 
  * all require only one to match. But most crons treat any field that starts with a star as unrestricted, even with a
  * step, and then require both: there, `*\/2 * 1` means Mondays with an odd date.
  */
-function otherDaysInCron(text: string, { eitherDay }: CronLine): string | undefined {
+function dayFieldsWarning(text: string, { eitherDay }: Cron): string | undefined {
   if (text.includes('@') || needsLevel9(text)) return undefined;
   const [dayOfMonth = '', , weekday = ''] = text.split(/\s+/).slice(-3);
   const isEitherInCron = !/^[*?]/.test(dayOfMonth) && !/^[*?]/.test(weekday);
@@ -167,7 +166,7 @@ function otherDaysInCron(text: string, { eitherDay }: CronLine): string | undefi
 }
 
 /** A DST transition that skips or repeats scheduled times. */
-export interface ClockChange {
+export interface DstTransition {
   readonly atMs: number;
   /** True if the clock moves forward and skips the times; false if it repeats them. */
   readonly isForward: boolean;
@@ -177,7 +176,12 @@ export interface ClockChange {
 }
 
 /** Returns the transitions in (from, to] that affect the expressions. */
-export function clockChanges(lines: CronLines, zone: ZoneTable, fromMs: number, toMs: number): readonly ClockChange[] {
+export function dstTransitions(
+  lines: CronList,
+  zone: ZoneTable,
+  fromMs: number,
+  toMs: number,
+): readonly DstTransition[] {
   return zone.transitionsMs.flatMap((atMs) => {
     if (atMs <= fromMs || atMs > toMs) return [];
     const before = (atMs + offsetAt(zone, atMs - 1)) / 1_000;
@@ -194,8 +198,8 @@ export function clockChanges(lines: CronLines, zone: ZoneTable, fromMs: number, 
  * Cron runs a daily job once on the day of a DST transition. By default, Carillon skips missing times and fires
  * repeated times twice, as Dkron does. There is no warning if the schedule also has unaffected times on that day.
  */
-function clockChangeWarning(lines: CronLines, zone: ZoneTable, fromMs: number, toMs: number): string | undefined {
-  const changes = clockChanges(lines, zone, fromMs, Math.min(toMs, fromMs + YEAR_MS)).filter(({ localMs, count }) => {
+function dstWarning(lines: CronList, zone: ZoneTable, fromMs: number, toMs: number): string | undefined {
+  const changes = dstTransitions(lines, zone, fromMs, Math.min(toMs, fromMs + YEAR_MS)).filter(({ localMs, count }) => {
     const day = Math.floor(localMs / DAY_MS) * (DAY_MS / 1_000);
     return countWallSeconds(lines, day, day + DAY_MS / 1_000) === count;
   });

@@ -84,16 +84,16 @@ const RULE = new RegExp(`^${NAME}(${TIME})(?:${NAME}(${TIME})?,(${DATE}),(${DATE
 
 /** Expands the footer rule into the transitions after `afterMs`. */
 function changesByRule(rule: string, afterMs: number): readonly Change[] {
-  const [, standard = '', summer, begin, end] = RULE.exec(rule) ?? [];
+  const [, standard = '', dst, start, end] = RULE.exec(rule) ?? [];
   // Without DST, the last offset stays in effect.
-  if (begin === undefined || end === undefined) return [];
+  if (start === undefined || end === undefined) return [];
   // POSIX offsets have the opposite sign: UTC minus local time.
   const standardMs = 0 - secondsOf(standard) * 1_000;
-  const summerMs = summer === undefined ? standardMs + 3_600_000 : 0 - secondsOf(summer) * 1_000;
+  const dstMs = dst === undefined ? standardMs + 3_600_000 : 0 - secondsOf(dst) * 1_000;
   const changes: Change[] = [];
   for (let year = FIRST_YEAR; year <= LAST_YEAR; year += 1) {
-    changes.push({ atMs: localMsOf(begin, year) - standardMs, offsetMs: summerMs });
-    changes.push({ atMs: localMsOf(end, year) - summerMs, offsetMs: standardMs });
+    changes.push({ atMs: localMsOf(start, year) - standardMs, offsetMs: dstMs });
+    changes.push({ atMs: localMsOf(end, year) - dstMs, offsetMs: standardMs });
   }
   const sorted = changes.filter(({ atMs }) => atMs > afterMs).sort((left, right) => left.atMs - right.atMs);
   // Permanent DST is encoded as ending and restarting at the same instant each year.

@@ -4,7 +4,7 @@ import type { Json } from './field-kinds.ts';
 export type Variables = Readonly<Record<string, string>>;
 
 export const VARIABLE_NAME = /^[A-Za-z_][A-Za-z0-9_]*$/;
-export const VARIABLE_NAMES = 'a name of letters, digits and _ that does not start with a digit';
+export const VARIABLE_NAME_SYNTAX = 'a name of letters, digits and _ that does not start with a digit';
 
 /** On a parse error, returns the offending fragment. */
 export function readVariables(text: string): Variables | string {
@@ -35,7 +35,7 @@ export function joinVariables(...texts: readonly string[]): string {
   if (given.length < 2 || !given.some(isObjectText)) return given.join();
   const all = given.map(readVariables);
   // Pass an invalid text through, so that the executor rejects it with a proper error.
-  const unreadable = given.find((_text, place) => typeof all[place] === 'string');
+  const unreadable = given.find((_text, index) => typeof all[index] === 'string');
   return unreadable ?? writeVariables(Object.fromEntries(all.flatMap((variables) => Object.entries(variables))));
 }
 

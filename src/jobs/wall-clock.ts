@@ -5,16 +5,16 @@
  * Nothing here iterates over seconds or days. A month's matching days are one bit set, so searching and counting take
  * at most one step per month.
  */
-import { bitsBelow, countBits, countOfSixty, nextBit, nextOfSixty, previousBit, previousOfSixty } from './bits.ts';
+import { bitsBelow, countBits, countBits60, nextBit, nextBit60, previousBit, previousBit60 } from './bits.ts';
 import { type CivilDate, DAY_SECONDS, dateOf, daysInMonth } from './civil-date.ts';
-import type { CronLine } from './month-days.ts';
-import { fittingDays } from './month-days.ts';
+import type { Cron } from './month-days.ts';
+import { matchingDays } from './month-days.ts';
 
 /** Returns the first matching second in [from, limit), or null. */
-export function nextFit(line: CronLine, from: number, limit: number): number | null {
+export function nextMatch(line: Cron, from: number, limit: number): number | null {
   const fromDay = Math.floor(from / DAY_SECONDS);
   let date = dateOf(fromDay);
-  const days = fittingDays(line, date.year, date.month);
+  const days = matchingDays(line, date.year, date.month);
   if ((days >>> (date.day - 1)) & 1) {
     const time = nextTimeOfDay(line, from - fromDay * DAY_SECONDS);
     if (time >= 0) return below(fromDay * DAY_SECONDS + time, limit);
@@ -25,16 +25,16 @@ export function nextFit(line: CronLine, from: number, limit: number): number | n
     monthStart += daysInMonth(date.year, date.month);
     if (monthStart * DAY_SECONDS >= limit) return null;
     date = monthAfter(date);
-    bit = nextBit(fittingDays(line, date.year, date.month), 0);
+    bit = nextBit(matchingDays(line, date.year, date.month), 0);
   }
   return below((monthStart + bit) * DAY_SECONDS + nextTimeOfDay(line, 0), limit);
 }
 
 /** Returns the last matching second in [limit, to], or null. */
-export function previousFit(line: CronLine, to: number, limit: number): number | null {
+export function previousMatch(line: Cron, to: number, limit: number): number | null {
   const toDay = Math.floor(to / DAY_SECONDS);
   let date = dateOf(toDay);
-  const days = fittingDays(line, date.year, date.month);
+  const days = matchingDays(line, date.year, date.month);
   if ((days >>> (date.day - 1)) & 1) {
     const time = previousTimeOfDay(line, to - toDay * DAY_SECONDS);
     if (time >= 0) return atLeast(toDay * DAY_SECONDS + time, limit);
@@ -45,19 +45,19 @@ export function previousFit(line: CronLine, to: number, limit: number): number |
     if (monthStart * DAY_SECONDS <= limit) return null;
     date = monthBefore(date);
     monthStart -= daysInMonth(date.year, date.month);
-    bit = previousBit(fittingDays(line, date.year, date.month), 30);
+    bit = previousBit(matchingDays(line, date.year, date.month), 30);
   }
   return atLeast((monthStart + bit) * DAY_SECONDS + previousTimeOfDay(line, DAY_SECONDS - 1), limit);
 }
 
 /** Counts the matching seconds in [from, limit). */
-export function countFits(line: CronLine, from: number, limit: number): number {
+export function countMatches(line: Cron, from: number, limit: number): number {
   if (limit <= from) return 0;
   const fromDay = Math.floor(from / DAY_SECONDS);
   const limitDay = Math.floor(limit / DAY_SECONDS);
-  const before = doesDayFit(line, fromDay) ? timesBefore(line, from - fromDay * DAY_SECONDS) : 0;
-  const behind = doesDayFit(line, limitDay) ? timesBefore(line, limit - limitDay * DAY_SECONDS) : 0;
-  return countDays(line, fromDay, limitDay) * timesBefore(line, DAY_SECONDS) - before + behind;
+  const before = matchesDay(line, fromDay) ? timesBefore(line, from - fromDay * DAY_SECONDS) : 0;
+  const after = matchesDay(line, limitDay) ? timesBefore(line, limit - limitDay * DAY_SECONDS) : 0;
+  return countDays(line, fromDay, limitDay) * timesBefore(line, DAY_SECONDS) - before + after;
 }
 
 function below(second: number, limit: number): number | null {
@@ -68,18 +68,18 @@ function atLeast(second: number, limit: number): number | null {
   return second >= limit ? second : null;
 }
 
-function doesDayFit(line: CronLine, dayNumber: number): boolean {
+function matchesDay(line: Cron, dayNumber: number): boolean {
   const date = dateOf(dayNumber);
-  return ((fittingDays(line, date.year, date.month) >>> (date.day - 1)) & 1) === 1;
+  return ((matchingDays(line, date.year, date.month) >>> (date.day - 1)) & 1) === 1;
 }
 
 /** Counts the matching days in [fromDay, limitDay). */
-function countDays(line: CronLine, fromDay: number, limitDay: number): number {
+function countDays(line: Cron, fromDay: number, limitDay: number): number {
   let date = dateOf(fromDay);
   let monthStart = fromDay - (date.day - 1);
-  let count = -countBits(bitsBelow(fittingDays(line, date.year, date.month), date.day - 1));
+  let count = -countBits(bitsBelow(matchingDays(line, date.year, date.month), date.day - 1));
   for (;;) {
-    const days = fittingDays(line, date.year, date.month);
+    const days = matchingDays(line, date.year, date.month);
     const length = daysInMonth(date.year, date.month);
     if (monthStart + length > limitDay) return count + countBits(bitsBelow(days, limitDay - monthStart));
     count += countBits(days);
@@ -89,52 +89,52 @@ function countDays(line: CronLine, fromDay: number, limitDay: number): number {
 }
 
 /** Returns the first matching second of the day at or after `from`, or -1. */
-function nextTimeOfDay(line: CronLine, from: number): number {
+function nextTimeOfDay(line: Cron, from: number): number {
   const fromHour = Math.floor(from / 3_600);
   let hour = nextBit(line.hours, fromHour);
   if (hour === fromHour) {
     const fromMinute = Math.floor(from / 60) % 60;
-    let minute = nextOfSixty(line.minutes, fromMinute);
+    let minute = nextBit60(line.minutes, fromMinute);
     if (minute === fromMinute) {
-      const second = nextOfSixty(line.seconds, from % 60);
+      const second = nextBit60(line.seconds, from % 60);
       if (second >= 0) return hour * 3_600 + minute * 60 + second;
-      minute = nextOfSixty(line.minutes, fromMinute + 1);
+      minute = nextBit60(line.minutes, fromMinute + 1);
     }
-    if (minute >= 0) return hour * 3_600 + minute * 60 + nextOfSixty(line.seconds, 0);
+    if (minute >= 0) return hour * 3_600 + minute * 60 + nextBit60(line.seconds, 0);
     hour = nextBit(line.hours, fromHour + 1);
   }
   if (hour < 0) return -1;
-  return hour * 3_600 + nextOfSixty(line.minutes, 0) * 60 + nextOfSixty(line.seconds, 0);
+  return hour * 3_600 + nextBit60(line.minutes, 0) * 60 + nextBit60(line.seconds, 0);
 }
 
 /** Returns the last matching second of the day at or before `to`, or -1. */
-function previousTimeOfDay(line: CronLine, to: number): number {
+function previousTimeOfDay(line: Cron, to: number): number {
   const toHour = Math.floor(to / 3_600);
   let hour = previousBit(line.hours, toHour);
   if (hour === toHour) {
     const toMinute = Math.floor(to / 60) % 60;
-    let minute = previousOfSixty(line.minutes, toMinute);
+    let minute = previousBit60(line.minutes, toMinute);
     if (minute === toMinute) {
-      const second = previousOfSixty(line.seconds, to % 60);
+      const second = previousBit60(line.seconds, to % 60);
       if (second >= 0) return hour * 3_600 + minute * 60 + second;
-      minute = previousOfSixty(line.minutes, toMinute - 1);
+      minute = previousBit60(line.minutes, toMinute - 1);
     }
-    if (minute >= 0) return hour * 3_600 + minute * 60 + previousOfSixty(line.seconds, 59);
+    if (minute >= 0) return hour * 3_600 + minute * 60 + previousBit60(line.seconds, 59);
     hour = previousBit(line.hours, toHour - 1);
   }
   if (hour < 0) return -1;
-  return hour * 3_600 + previousOfSixty(line.minutes, 59) * 60 + previousOfSixty(line.seconds, 59);
+  return hour * 3_600 + previousBit60(line.minutes, 59) * 60 + previousBit60(line.seconds, 59);
 }
 
 /** Counts the matching seconds before `limit` (a second of the day) on a matching day. */
-export function timesBefore(line: CronLine, limit: number): number {
+export function timesBefore(line: Cron, limit: number): number {
   const hour = Math.floor(limit / 3_600);
   const minute = Math.floor(limit / 60) % 60;
-  const secondsInMinute = countOfSixty(line.seconds, 60);
-  let count = countBits(bitsBelow(line.hours, hour)) * countOfSixty(line.minutes, 60) * secondsInMinute;
+  const secondsInMinute = countBits60(line.seconds, 60);
+  let count = countBits(bitsBelow(line.hours, hour)) * countBits60(line.minutes, 60) * secondsInMinute;
   if (nextBit(line.hours, hour) !== hour) return count;
-  count += countOfSixty(line.minutes, minute) * secondsInMinute;
-  return nextOfSixty(line.minutes, minute) === minute ? count + countOfSixty(line.seconds, limit % 60) : count;
+  count += countBits60(line.minutes, minute) * secondsInMinute;
+  return nextBit60(line.minutes, minute) === minute ? count + countBits60(line.seconds, limit % 60) : count;
 }
 
 function monthAfter(date: CivilDate): CivilDate {

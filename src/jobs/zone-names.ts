@@ -8,10 +8,10 @@ import { nearestName } from '../base/nearest-name.ts';
 import { zoneOfWindows } from './windows-zones.ts';
 import type { Zones } from './zone.ts';
 
-export const ZONE = 'an IANA time zone name, such as Europe/Berlin';
+export const ZONE_SYNTAX = 'an IANA time zone name, such as Europe/Berlin';
 
 /** Returns why a new job may not use the zone, or undefined if it may. */
-export function zoneMistake(zones: Zones, name: string): string | undefined {
+export function zoneError(zones: Zones, name: string): string | undefined {
   return isMisread(zones, name) ? notKnown(zones, name) : unknownZone(zones, name);
 }
 
@@ -21,34 +21,34 @@ export function unknownZone(zones: Zones, name: string): string | undefined {
 }
 
 /** Warns if a job or the cluster default uses an abbreviation instead of a zone name. */
-export function oldZoneWarning(zones: Zones, name: string): string | undefined {
-  const read = isOldName(name) ? zones.table(name)?.zone : undefined;
+export function legacyZoneWarning(zones: Zones, name: string): string | undefined {
+  const read = isLegacyName(name) ? zones.table(name)?.zone : undefined;
   if (read === undefined) return undefined;
   if (!isMisread(zones, name)) return `the zone ${name} is read as ${read}: write that`;
   return `the zone ${name} is read as ${read}, and refused in new jobs: write ${read}, or ${suggestion(zones, name)}`;
 }
 
 /** Warns about valid names that are often misunderstood. */
-export function mistakableZoneWarning(name: string): string | undefined {
+export function misleadingZoneWarning(name: string): string | undefined {
   const [, sign, hours = '0'] = /^Etc\/GMT([+-])([0-9]+)$/i.exec(name) ?? [];
   if (Number(hours) > 0) return `the zone ${name} is ${hours} h ${sign === '+' ? 'behind' : 'ahead of'} UTC`;
-  const withSummerTime = new Map([
+  const withDst = new Map([
     ['EST', 'America/New_York'],
     ['MST', 'America/Denver'],
   ]).get(name.toUpperCase());
-  return withSummerTime && `the zone ${name} has no daylight saving time: ${withSummerTime} has`;
+  return withDst && `the zone ${name} has no daylight saving time: ${withDst} has`;
 }
 
 /** All three-letter names in the IANA data. ICU adds 25 more, and the `SystemV/` zones. */
 const THREE_LETTERS = /^(?:CET|EET|EST|GMT|HST|MET|MST|PRC|ROC|ROK|UCT|UTC|WET)$/i;
 
-function isOldName(name: string): boolean {
+function isLegacyName(name: string): boolean {
   return (/^[a-z]{3}$/i.test(name) && !THREE_LETTERS.test(name)) || /^SystemV\//i.test(name);
 }
 
 /** Whether Node maps the abbreviation to an unexpected zone, or the name is an obsolete `SystemV/` one. */
 function isMisread(zones: Zones, name: string): boolean {
-  if (!isOldName(name)) return false;
+  if (!isLegacyName(name)) return false;
   const meant = ABBREVIATIONS.get(name.toUpperCase());
   return name.length > 3 || (meant !== undefined && zones.table(meant)?.zone !== zones.table(name)?.zone);
 }

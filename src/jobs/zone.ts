@@ -36,7 +36,7 @@ const RELEASE = /^\d{4}[a-z]$/;
 export const UTC: ZoneTable = { zone: 'UTC', transitionsMs: [], offsetsMs: [0] };
 
 /** Returns the index of the period that contains the instant. */
-export function stretchAt(table: Pick<ZoneTable, 'transitionsMs'>, instantMs: number): number {
+export function offsetPeriodAt(table: Pick<ZoneTable, 'transitionsMs'>, instantMs: number): number {
   let low = 0;
   let high = table.transitionsMs.length;
   while (low < high) {
@@ -47,21 +47,21 @@ export function stretchAt(table: Pick<ZoneTable, 'transitionsMs'>, instantMs: nu
   return low;
 }
 
-export function stretchOffsetMs(table: ZoneTable, stretch: number): number {
-  return table.offsetsMs[stretch] as number;
+export function periodOffsetMs(table: ZoneTable, period: number): number {
+  return table.offsetsMs[period] as number;
 }
 
 /** The first instant of a period; -Infinity for the first period. */
-export function stretchStartMs(table: ZoneTable, stretch: number): number {
-  return table.transitionsMs[stretch - 1] ?? Number.NEGATIVE_INFINITY;
+export function periodStartMs(table: ZoneTable, period: number): number {
+  return table.transitionsMs[period - 1] ?? Number.NEGATIVE_INFINITY;
 }
 
 /** The first instant after a period; Infinity for the last period. */
-export function stretchEndMs(table: ZoneTable, stretch: number): number {
-  return table.transitionsMs[stretch] ?? Number.POSITIVE_INFINITY;
+export function periodEndMs(table: ZoneTable, period: number): number {
+  return table.transitionsMs[period] ?? Number.POSITIVE_INFINITY;
 }
 
 /** Local time minus UTC at an instant. */
 export function offsetAt(table: ZoneTable, instantMs: number): number {
-  return stretchOffsetMs(table, stretchAt(table, instantMs));
+  return periodOffsetMs(table, offsetPeriodAt(table, instantMs));
 }

@@ -4,12 +4,12 @@ import type { Happening } from '../jobs/happening.ts';
 import { writeInstant, writeInstantIn } from '../jobs/instant.ts';
 import type { Variables } from '../jobs/options/message-variables.ts';
 import { UTC, type Zones } from '../jobs/zone.ts';
-import { type Message, tookMs } from './message.ts';
+import { type JobNotification, runDurationMs } from './message.ts';
 import { lastLines, oneLine } from './plain-text.ts';
 import { type Sender, variablesOf } from './variables.ts';
 
-export interface Letter {
-  readonly message: Message;
+export interface RenderedNotification {
+  readonly message: JobNotification;
   readonly title: string;
   /** Labelled values for human readers. */
   readonly facts: readonly (readonly [name: string, value: string])[];
@@ -35,19 +35,19 @@ const TITLES: Readonly<Record<Happening, (name: string) => string>> = {
 };
 
 /** Event types for which the notification suggests a manual run. */
-const RUN_BY_HAND: ReadonlySet<Happening> = new Set(['failed', 'missed']);
+const SUGGESTS_MANUAL_RUN: ReadonlySet<Happening> = new Set(['failed', 'missed']);
 
-export interface LetterSender extends Sender {
+export interface RenderContext extends Sender {
   readonly cluster: string;
 }
 
-export function writeLetter(message: Message, sender: LetterSender): Letter {
+export function renderNotification(message: JobNotification, sender: RenderContext): RenderedNotification {
   const { job, run, happening, endOf } = message;
   const name = oneLine(job.name);
   const reason = oneLine(message.reason);
   const title = `${TITLES[endOf === undefined ? happening : 'succeeded'](name)}${reason === '' ? '' : `: ${reason}`}`;
-  const timeOf = clockOf(job.zone, sender.zones);
-  const ranMs = tookMs(run);
+  const timeOf = timeFormatter(job.zone, sender.zones);
+  const ranMs = runDurationMs(run);
   const facts = Object.entries({
     Job: job.displayName === '' ? '' : oneLine(job.displayName),
     Cluster: oneLine(sender.cluster),
@@ -57,11 +57,11 @@ export function writeLetter(message: Message, sender: LetterSender): Letter {
     Attempts: run !== null && run.attempts > 1 ? String(run.attempts) : '',
     Node: nodesOf(run),
     Failures: message.failures > 1 ? `${message.failures} in a row` : '',
-    'Last success': RUN_BY_HAND.has(happening) ? lastSuccess(message, timeOf) : '',
+    'Last success': SUGGESTS_MANUAL_RUN.has(happening) ? lastSuccess(message, timeOf) : '',
     Next: timeOf(job.nextMs),
     Owner: oneLine(job.owner),
     Note: message.mayBeRepeated ? 'this notification may be a duplicate' : '',
-    'Run now': RUN_BY_HAND.has(happening) ? `carillon job run ${name} --url ${sender.publicUrl}` : '',
+    'Run now': SUGGESTS_MANUAL_RUN.has(happening) ? `carillon job run ${name} --url ${sender.publicUrl}` : '',
   }).filter(([, value]) => value !== '');
   const output = lastLines(run?.output ?? '', OUTPUT_LINES);
   const variables = variablesOf(
@@ -84,7 +84,7 @@ export function writeLetter(message: Message, sender: LetterSender): Letter {
 }
 
 /** Renders the plain-text body of an email. */
-export function plainLetter({ title, facts, output, variables }: Letter): string {
+export function renderPlainText({ title, facts, output, variables }: RenderedNotification): string {
   const width = Math.max(...facts.map(([name]) => name.length)) + 3;
   const lines = facts.map(([name, value]) => `${`${name}:`.padEnd(width)}${value}`);
   const shown = output === '' ? [] : ['', 'Last lines of output:', '', output];
@@ -92,7 +92,7 @@ export function plainLetter({ title, facts, output, variables }: Letter): string
 }
 
 /** Renders the JSON event. Field names match the API's responses. */
-export function writeEvent({ message, title, variables }: Letter) {
+export function renderEvent({ message, title, variables }: RenderedNotification) {
   const { id, atMs, mayBeRepeated, job, run, reason, failures, heldBack } = message;
   return {
     id,
@@ -128,12 +128,12 @@ export function writeEvent({ message, title, variables }: Letter) {
 }
 
 /** Omits a success since this run started, which may be that of another target of the same run. */
-function lastSuccess({ run, atMs, lastSuccessMs }: Message, timeOf: (ms: number) => string): string {
+function lastSuccess({ run, atMs, lastSuccessMs }: JobNotification, timeOf: (ms: number) => string): string {
   if (lastSuccessMs === null) return 'none yet';
   return lastSuccessMs < (run?.startedMs ?? atMs) ? timeOf(lastSuccessMs) : '';
 }
 
-function nodesOf(run: Message['run']): string {
+function nodesOf(run: JobNotification['run']): string {
   if (run === null) return '';
   const others = run.nodes.filter((node) => node !== run.node);
   const more = others.length > NODES_SHOWN_MAX ? ` and ${others.length - NODES_SHOWN_MAX} more` : '';
@@ -142,7 +142,7 @@ function nodesOf(run: Message['run']): string {
 }
 
 /** Returns a formatter for times in the job's time zone, to the second. */
-function clockOf(zone: string, zones: Zones): (ms: number | null) => string {
+function timeFormatter(zone: string, zones: Zones): (ms: number | null) => string {
   const table = zones.table(zone) ?? UTC;
   return (ms) => (ms === null ? '' : `${writeInstantIn(ms, table).slice(0, 19).replace('T', ' ')} ${table.zone}`);
 }
@@ -169,7 +169,7 @@ pre { margin: 8px 0 0; padding: 12px; border-radius: 6px; font: 13px/1.5 ui-mono
   pre { background: #1f2530; }
 }`;
 
-export function htmlLetter({ title, facts, output, variables }: Letter): string {
+export function renderHtml({ title, facts, output, variables }: RenderedNotification): string {
   const rows = facts.map(([name, value]) => `<tr><th scope="row">${escaped(name)}</th><td>${escaped(value)}</td></tr>`);
   const link = /^https?:/.test(variables.Link) ? [`<a href="${escaped(variables.Link)}">Open in Carillon</a>`] : [];
   const shown = output === '' ? [] : ['<div>Last lines of output:</div>', `<pre>${escaped(output)}</pre>`];
@@ -191,27 +191,31 @@ function escaped(text: string): string {
 }
 
 /** The event type that templates and JSON events show for a test. */
-export const TEST = 'test';
+export const TEST_EVENT = 'test';
 
 /** A test refers to no run, so that heartbeat monitors do not count it as one. */
-export function testLetter(job: Message['job'] | null, atMs: number, sender: LetterSender): Letter {
+export function renderTestNotification(
+  job: JobNotification['job'] | null,
+  atMs: number,
+  sender: RenderContext,
+): RenderedNotification {
   const title = job === null ? 'Test notification' : `Test notification for ${job.name}`;
-  return noticeLetter({ title, happening: TEST, job }, atMs, sender);
+  return renderNotice({ title, happening: TEST_EVENT, job }, atMs, sender);
 }
 
 /** Renders a notice that concerns no run. Its event type appears only in templates and JSON events. */
-export function noticeLetter(
-  notice: { readonly title: string; readonly happening: string; readonly job?: Message['job'] | null },
+export function renderNotice(
+  notice: { readonly title: string; readonly happening: string; readonly job?: JobNotification['job'] | null },
   atMs: number,
-  sender: LetterSender,
-): Letter {
+  sender: RenderContext,
+): RenderedNotification {
   const { title, happening, job = null } = notice;
-  const message: Message = {
+  const message: JobNotification = {
     id: `${happening}-${atMs}`,
     happening: 'summary',
     atMs,
     mayBeRepeated: false,
-    job: job ?? { ...NO_JOB, name: happening === TEST ? TEST : sender.cluster },
+    job: job ?? { ...NO_JOB, name: happening === TEST_EVENT ? TEST_EVENT : sender.cluster },
     nominalMs: null,
     run: null,
     reason: '',
@@ -219,13 +223,13 @@ export function noticeLetter(
     lastSuccessMs: null,
     heldBack: 0,
   };
-  const letter = writeLetter(message, sender);
-  const link = happening === TEST ? {} : { Link: sender.publicUrl };
-  return { ...letter, title, variables: { ...letter.variables, ...link, Title: title, Happening: happening } };
+  const rendered = renderNotification(message, sender);
+  const link = happening === TEST_EVENT ? {} : { Link: sender.publicUrl };
+  return { ...rendered, title, variables: { ...rendered.variables, ...link, Title: title, Happening: happening } };
 }
 
-const NO_JOB: Message['job'] = {
-  name: TEST,
+const NO_JOB: JobNotification['job'] = {
+  name: TEST_EVENT,
   displayName: '',
   owner: '',
   ownerEmail: '',

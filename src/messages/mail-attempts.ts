@@ -4,18 +4,18 @@
  * and the next attempt waits for the same response instead of sending a copy.
  */
 import { once } from 'node:events';
-import { setLast } from '../base/set-last.ts';
+import { lruSet } from '../base/set-last.ts';
 import type { SendMail } from './system-mail.ts';
 
 /** Each email uses its own connection, and many servers limit connections per client. */
-const UNDER_WAY_MAX = 20;
+const IN_FLIGHT_MAX = 20;
 /** Bounded, because after a change of leader no retry will claim the entries. */
 const ACCEPTED_MAX = 1_000;
 /** Ten minutes for the message data and five for the commands before it. */
 const MAIL_MS = 15 * 60_000;
 
-export function patientMail(sendMail: SendMail): SendMail {
-  const underWay = new Map<string, Promise<void>>();
+export function deduplicateRetries(sendMail: SendMail): SendMail {
+  const inFlight = new Map<string, Promise<void>>();
   /** Emails that were accepted while no attempt was waiting. */
   const accepted = new Map<string, true>();
 
@@ -23,18 +23,18 @@ export function patientMail(sendMail: SendMail): SendMail {
     signal.throwIfAborted();
     const key = `${mail.id} ${mail.to}`;
     if (accepted.delete(key)) return;
-    if (!underWay.has(key)) {
-      if (underWay.size >= UNDER_WAY_MAX) throw new Error('the mail server has not answered other mails yet');
+    if (!inFlight.has(key)) {
+      if (inFlight.size >= IN_FLIGHT_MAX) throw new Error('the mail server has not answered other mails yet');
       const answered = sendMail(server, mail, AbortSignal.timeout(MAIL_MS));
-      underWay.set(
+      inFlight.set(
         key,
-        answered.finally(() => underWay.delete(key)),
+        answered.finally(() => inFlight.delete(key)),
       );
     }
-    const answer = underWay.get(key) as Promise<void>;
+    const answer = inFlight.get(key) as Promise<void>;
     const end = once(signal, 'abort').then(() => {
       answer.then(
-        () => setLast(accepted, key, true, ACCEPTED_MAX),
+        () => lruSet(accepted, key, true, ACCEPTED_MAX),
         () => {},
       );
       throw signal.reason;

@@ -8,10 +8,10 @@
 import type { ExecutionOutcome } from '../jobs/execution.ts';
 import type { Happening } from '../jobs/happening.ts';
 import type { Notify } from '../jobs/notify.ts';
-import type { Wish } from './wishes.ts';
+import type { NotificationSubscription } from './wishes.ts';
 
 /** Plain data, since it crosses threads. Times are in ms. */
-export interface Message {
+export interface JobNotification {
   /** Stable across retries, so that receivers can deduplicate. */
   readonly id: string;
   readonly happening: Happening;
@@ -34,7 +34,7 @@ export interface Message {
   };
   /** The scheduled time that it concerns (the last, if several), or null. */
   readonly nominalMs: number | null;
-  readonly run: MessageRun | null;
+  readonly run: NotificationRun | null;
   /** Human-readable cause, such as `exit code 3`. */
   readonly reason: string;
   /** Consecutive failures, including this one. */
@@ -49,7 +49,7 @@ export interface Message {
   readonly isForPrograms?: boolean;
 }
 
-export interface MessageRun {
+export interface NotificationRun {
   readonly id: string;
   /** The state at the time of sending. After a retry, a `started` notification may show a finished run. */
   readonly state: string;
@@ -68,7 +68,7 @@ export interface MessageRun {
 }
 
 /** Returns the time from the first attempt's start to the run's end, or null unless it has started and finished. */
-export function tookMs(run: Pick<MessageRun, 'startedMs' | 'finishedMs'> | null): number | null {
+export function runDurationMs(run: Pick<NotificationRun, 'startedMs' | 'finishedMs'> | null): number | null {
   return run?.startedMs && run.finishedMs ? run.finishedMs - run.startedMs : null;
 }
 
@@ -81,7 +81,7 @@ export interface OutputDue {
   readonly id: string;
   /** An earlier leader may already have passed it to the processors. */
   readonly mayBeRepeated: boolean;
-  readonly job: Message['job'];
+  readonly job: JobNotification['job'];
   readonly run: string;
   readonly scheduledAtMs: number | null;
   /** Starts at 1. */
@@ -101,13 +101,13 @@ export interface OutputDue {
 }
 
 /** What a notifier needs from its server. */
-export interface MessengerTools {
+export interface NotifierTools {
   /** Fetches an execution's full stored output from any server. Returns undefined if only the tail exists. */
   readonly outputOf: (execution: string) => Promise<Uint8Array | undefined>;
 }
 
 /** Why a notification did not reach a receiver. */
-export interface Failure {
+export interface DeliveryFailure {
   /** Human-readable, and free of secrets. */
   readonly error: string;
   /** This or an earlier attempt got no response, so the notification may have arrived anyway. */
@@ -118,20 +118,20 @@ export interface Failure {
   readonly isFinal?: true;
 }
 
-export interface Undelivered extends Failure {
+export interface Undelivered extends DeliveryFailure {
   /** A receiver name, email address or processor name; '' means all of them. */
   readonly receiver: string;
 }
 
 /** Delivers notifications. Every server has a notifier, but only the leader's is used. */
-export interface Messenger {
+export interface Notifier {
   /** Calls back with this server's subscriptions immediately, and again after each reload (SIGHUP). */
-  onSubscriptions(tell: (wishes: readonly Wish[]) => void): void;
+  onSubscriptions(listener: (wishes: readonly NotificationSubscription[]) => void): void;
   /**
    * Returns the receivers that were not reached. `only` restricts a retry to those that failed earlier; null sends to
    * all subscribers. Resolves within a minute and never rejects.
    */
-  send(message: Message, only: readonly string[] | null): Promise<readonly Undelivered[]>;
+  send(message: JobNotification, only: readonly string[] | null): Promise<readonly Undelivered[]>;
   /** Like `send`, for output processors. */
   process(output: OutputDue, only: readonly string[] | null): Promise<readonly Undelivered[]>;
 }

@@ -2,54 +2,54 @@
 import type { Actor, ActorRef, Reply } from '../actors/actor.ts';
 import { messageOf } from '../base/errors.ts';
 import { ERROR_CHARACTERS } from './lanes.ts';
-import type { Message, Messenger, OutputDue, Undelivered } from './message.ts';
-import type { Wish } from './wishes.ts';
+import type { JobNotification, Notifier, OutputDue, Undelivered } from './message.ts';
+import type { NotificationSubscription } from './wishes.ts';
 
-export type MessengerMessage =
+export type NotifierMessage =
   | { readonly type: 'wishes' }
-  | { readonly type: 'send'; readonly message: Message; readonly only: readonly string[] | null }
+  | { readonly type: 'send'; readonly message: JobNotification; readonly only: readonly string[] | null }
   | { readonly type: 'process'; readonly output: OutputDue; readonly only: readonly string[] | null };
 
-export type MessengerAnswer =
-  | { readonly type: 'wishes'; readonly wishes: readonly Wish[] }
+export type NotifierAnswer =
+  | { readonly type: 'wishes'; readonly wishes: readonly NotificationSubscription[] }
   | { readonly type: 'sent'; readonly undelivered: readonly Undelivered[] };
 
-export type MessengerRef = ActorRef<MessengerMessage, MessengerAnswer>;
+export type NotifierRef = ActorRef<NotifierMessage, NotifierAnswer>;
 
 /** A notifier that sends nothing. */
-export const SILENT: Messenger = {
-  onSubscriptions: (tell) => tell([]),
+export const NOOP_NOTIFIER: Notifier = {
+  onSubscriptions: (listener) => listener([]),
   send: () => Promise.resolve([]),
   process: () => Promise.resolve([]),
 };
 
-export function createMessengerActor(messenger: Messenger): () => Actor<MessengerMessage, MessengerAnswer> {
-  return () => new MessengerActor(messenger);
+export function createNotifierActor(notifier: Notifier): () => Actor<NotifierMessage, NotifierAnswer> {
+  return () => new NotifierActor(notifier);
 }
 
-class MessengerActor implements Actor<MessengerMessage, MessengerAnswer> {
-  readonly #messenger: Messenger;
-  #wishes: readonly Wish[] = [];
+class NotifierActor implements Actor<NotifierMessage, NotifierAnswer> {
+  readonly #notifier: Notifier;
+  #subscriptions: readonly NotificationSubscription[] = [];
 
-  constructor(messenger: Messenger) {
-    this.#messenger = messenger;
-    messenger.onSubscriptions((wishes) => {
-      this.#wishes = wishes;
+  constructor(notifier: Notifier) {
+    this.#notifier = notifier;
+    notifier.onSubscriptions((wishes) => {
+      this.#subscriptions = wishes;
     });
   }
 
-  receive(message: MessengerMessage, reply: Reply<MessengerAnswer>): void {
-    if (message.type === 'wishes') return reply({ type: 'wishes', wishes: this.#wishes });
+  receive(message: NotifierMessage, reply: Reply<NotifierAnswer>): void {
+    if (message.type === 'wishes') return reply({ type: 'wishes', wishes: this.#subscriptions });
     const only = message.only?.includes('') ? null : message.only;
     const sending =
       message.type === 'send'
-        ? this.#messenger.send(message.message, only)
-        : this.#messenger.process(message.output, only);
-    void sending.catch(notWritten).then((undelivered) => reply({ type: 'sent', undelivered }));
+        ? this.#notifier.send(message.message, only)
+        : this.#notifier.process(message.output, only);
+    void sending.catch(renderFailure).then((undelivered) => reply({ type: 'sent', undelivered }));
   }
 }
 
 /** A notification that fails to render must not crash the server. */
-function notWritten(error: unknown): readonly Undelivered[] {
+function renderFailure(error: unknown): readonly Undelivered[] {
   return [{ receiver: '', error: messageOf(error).slice(0, ERROR_CHARACTERS) }];
 }

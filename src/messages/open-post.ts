@@ -1,12 +1,12 @@
 /** Builds the notification configuration from a server's settings and its rules file. */
-import type { Fault } from '../base/errors.ts';
+import type { ValidationError } from '../base/errors.ts';
 import type { Json, JsonMap } from '../jobs/field-kinds.ts';
-import { textTemplate, type Written } from '../jobs/options/message-variables.ts';
+import { type Renderer, textTemplate } from '../jobs/options/message-variables.ts';
 import { OptionReader } from '../jobs/options/option-reader.ts';
-import type { Post } from './messenger.ts';
+import type { NotificationConfig } from './messenger.ts';
 import { readRules } from './rules-file.ts';
 
-export interface PostSettings extends DkronSettings {
+export interface NotificationSettings extends DkronSettings {
   readonly publicUrl: string;
   /** '' disables request signing. */
   readonly webhookSecret: string;
@@ -21,11 +21,15 @@ export interface PostSettings extends DkronSettings {
 }
 
 /** `file` is the parsed rules file, or null. Appends validation errors, and the result is unusable if it added any. */
-export function openPost(settings: PostSettings, file: Json, faults: Fault[]): Post {
-  const ofDkron: Fault[] = [];
-  const dkron = readRules(dkronRules(settings), ofDkron);
+export function buildNotificationConfig(
+  settings: NotificationSettings,
+  file: Json,
+  faults: ValidationError[],
+): NotificationConfig {
+  const dkronErrors: ValidationError[] = [];
+  const dkron = readRules(dkronRules(settings), dkronErrors);
   // Report errors under the setting names that the operator used.
-  faults.push(...ofDkron.map((fault) => ({ ...fault, field: settingOf(fault.field) })));
+  faults.push(...dkronErrors.map((error) => ({ ...error, field: settingOf(error.field) })));
   const own = file === null ? { receivers: new Map(), rules: [] } : readRules(file, faults);
   const rules = [...dkron.rules, ...own.rules];
   const mail = settings.mailHost === '' ? null : mailServer(settings, faults);
@@ -37,14 +41,14 @@ export function openPost(settings: PostSettings, file: Json, faults: Fault[]): P
   return {
     rules,
     receivers: new Map([...dkron.receivers, ...own.receivers]),
-    ownersOn: mail === null ? [] : ENDS,
+    ownersOn: mail === null ? [] : END_EVENTS,
     mail,
     secret: settings.webhookSecret,
     publicUrl: settings.publicUrl,
   };
 }
 
-function mailServer(settings: PostSettings, faults: Fault[]): Post['mail'] {
+function mailServer(settings: NotificationSettings, faults: ValidationError[]): NotificationConfig['mail'] {
   const { mailHost, mailPort, mailUsername, mailPassword, mailFrom, mailPayload, mailSubjectPrefix } = settings;
   if (!mailFrom.includes('@'))
     faults.push({
@@ -70,11 +74,11 @@ function mailServer(settings: PostSettings, faults: Fault[]): Post['mail'] {
   };
 }
 
-function readPayload(payload: string, faults: Fault[]): Written | null {
+function readPayload(payload: string, faults: ValidationError[]): Renderer | null {
   const reader = new OptionReader({ name: 'setting', field: 'mail' }, { payload });
   const read = reader.result(textTemplate({ meaning: '' }).read(reader, 'payload'));
   if (read.type === 'options') return read.options;
-  faults.push(...read.faults.map((fault) => ({ ...fault, field: 'mail-payload' })));
+  faults.push(...read.faults.map((error) => ({ ...error, field: 'mail-payload' })));
   return null;
 }
 
@@ -95,7 +99,7 @@ interface DkronSettings {
 }
 
 /** The event types that Dkron treats as the end of an execution. */
-const ENDS = ['succeeded', 'failed'] as const;
+const END_EVENTS = ['succeeded', 'failed'] as const;
 
 /** Converts Dkron's settings to rules. Receivers are named after their settings, for use in delivery errors. */
 function dkronRules(settings: DkronSettings): JsonMap {
@@ -104,7 +108,7 @@ function dkronRules(settings: DkronSettings): JsonMap {
   const all = [
     {
       name: 'webhook-endpoint',
-      on: ENDS,
+      on: END_EVENTS,
       receiver: {
         type: 'webhook',
         url: webhookEndpoint,
@@ -122,7 +126,11 @@ function dkronRules(settings: DkronSettings): JsonMap {
         headers: headerLines(preWebhookHeaders),
       },
     },
-    { name: 'cronitor-endpoint', on: ['started', ...ENDS], receiver: { type: 'cronitor', url: cronitorEndpoint } },
+    {
+      name: 'cronitor-endpoint',
+      on: ['started', ...END_EVENTS],
+      receiver: { type: 'cronitor', url: cronitorEndpoint },
+    },
   ];
   const given = all.filter(({ receiver }) => receiver.url !== '');
   return {

@@ -1,7 +1,7 @@
 /** Sanitises user-supplied text and job output for notifications. */
 
 /** ANSI escape sequences, such as colours. A newline or tab before a bracket does not start one. */
-const TERMINAL_ORDER = /(?![\n\r\t])\p{Cc}\[[0-9;?]*[ -/]*[@-~]/gu;
+const ANSI_ESCAPE = /(?![\n\r\t])\p{Cc}\[[0-9;?]*[ -/]*[@-~]/gu;
 const CONTROL = /(?![\n\t])\p{Cc}/gu;
 /** Text that a progress bar has overwritten with a carriage return. */
 const OVERWRITTEN = /^.*\r(?!$)/gm;
@@ -12,10 +12,6 @@ export function oneLine(text: string): string {
 }
 
 export function lastLines(output: string, count: number): string {
-  const plain = output
-    .replaceAll('\r\n', '\n')
-    .replace(TERMINAL_ORDER, '')
-    .replace(OVERWRITTEN, '')
-    .replace(CONTROL, '');
+  const plain = output.replaceAll('\r\n', '\n').replace(ANSI_ESCAPE, '').replace(OVERWRITTEN, '').replace(CONTROL, '');
   return plain.trimEnd().split('\n').slice(-count).join('\n');
 }

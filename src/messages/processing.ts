@@ -1,28 +1,28 @@
 /** Passes an execution's full output to its job's processors. The run has finished, so they cannot delay or fail it. */
 import { readableText } from '../base/readable-text.ts';
-import { endingWords } from '../jobs/outcome-words.ts';
-import { Lanes } from './lanes.ts';
-import type { Messenger, MessengerTools, OutputDue, Undelivered } from './message.ts';
-import type { MessageSender, MessengerOptions } from './messenger.ts';
+import { describeEnding } from '../jobs/outcome-words.ts';
+import { DeliveryLanes } from './lanes.ts';
+import type { Notifier, NotifierTools, OutputDue, Undelivered } from './message.ts';
+import type { NotificationSender, NotificationSenderOptions } from './messenger.ts';
 import type { ProcessorTools, Result } from './processors/processor.ts';
 import { openProcessor } from './processors/processors.ts';
 import { variablesOf } from './variables.ts';
 
-export interface ProcessingOptions
-  extends MessengerTools,
-    Pick<MessengerOptions, 'clock' | 'nodeName' | 'zones'>,
+export interface OutputProcessingOptions
+  extends NotifierTools,
+    Pick<NotificationSenderOptions, 'clock' | 'nodeName' | 'zones'>,
     Pick<ProcessorTools, 'log' | 'environment' | 'post'> {
   /** Provides the current settings. */
-  readonly sender: Pick<MessageSender, 'post'>;
+  readonly sender: Pick<NotificationSender, 'post'>;
 }
 
-export class Processing implements Pick<Messenger, 'process'> {
-  readonly #options: ProcessingOptions;
-  readonly #lanes: Lanes;
+export class OutputProcessing implements Pick<Notifier, 'process'> {
+  readonly #options: OutputProcessingOptions;
+  readonly #lanes: DeliveryLanes;
 
-  constructor(options: ProcessingOptions) {
+  constructor(options: OutputProcessingOptions) {
     this.#options = options;
-    this.#lanes = new Lanes(options.clock);
+    this.#lanes = new DeliveryLanes(options.clock);
   }
 
   async process(execution: OutputDue, only: readonly string[] | null): Promise<readonly Undelivered[]> {
@@ -45,11 +45,11 @@ export class Processing implements Pick<Messenger, 'process'> {
   async #readResult(execution: OutputDue): Promise<Result> {
     const { outputOf, sender } = this.#options;
     const { id, job, outcome, exitCode, outputBytes, output: end } = execution;
-    const isWhole = Buffer.byteLength(end) >= outputBytes;
-    const stored = isWhole ? undefined : await outputOf(id);
+    const isComplete = Buffer.byteLength(end) >= outputBytes;
+    const stored = isComplete ? undefined : await outputOf(id);
     const output = stored === undefined ? end : readableText(stored);
     const isSuccess = outcome === 'succeeded';
-    const reason = isSuccess ? '' : endingWords({ outcome, exit_code: exitCode, signal: null, reason: '' });
+    const reason = isSuccess ? '' : describeEnding({ outcome, exit_code: exitCode, signal: null, reason: '' });
     const happening = isSuccess ? 'succeeded' : 'failed';
     const title = `${job.name} ${happening}${reason === '' ? '' : `: ${reason}`}`;
     const source = { ...execution, isSuccess, happening, title, reason, output };

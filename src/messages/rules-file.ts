@@ -6,12 +6,12 @@
  *
  * Validation errors omit option values, which may be secrets.
  */
-import type { Fault } from '../base/errors.ts';
+import type { ValidationError } from '../base/errors.ts';
 import { nearestName } from '../base/nearest-name.ts';
-import { receiversIn } from '../jobs/addresses.ts';
-import { isJsonMap, type Json, type JsonMap, wordsIn } from '../jobs/field-kinds.ts';
+import { parseRecipients } from '../jobs/addresses.ts';
+import { isJsonMap, type Json, type JsonMap, splitKeywords } from '../jobs/field-kinds.ts';
 import { HAPPENINGS, type Happening } from '../jobs/happening.ts';
-import { tagValueFault } from '../jobs/placement.ts';
+import { validateSelector } from '../jobs/placement.ts';
 import type { Receiver } from './messenger.ts';
 import { RECEIVERS } from './receivers/receivers.ts';
 import type { Rule } from './rules.ts';
@@ -22,67 +22,72 @@ export interface RulesDocument {
   readonly rules: readonly Rule[];
 }
 
-export function readRules(document: Json, faults: Fault[]): RulesDocument {
-  const place = 'messages-file';
-  const { receivers = {}, rules = [], ...others } = membersOf(document, place, faults);
-  refuseNames(Object.keys(others), ['receivers', 'rules'], place, faults);
+export function readRules(document: Json, errors: ValidationError[]): RulesDocument {
+  const path = 'messages-file';
+  const { receivers = {}, rules = [], ...others } = membersOf(document, path, errors);
+  rejectUnknownKeys(Object.keys(others), ['receivers', 'rules'], path, errors);
   const opened = new Map<string, Receiver>();
-  for (const [name, given] of Object.entries(membersOf(receivers, `${place}.receivers`, faults))) {
-    const receiver = openReceiver(name, given, `${place}.receivers.${name}`, faults);
+  for (const [name, given] of Object.entries(membersOf(receivers, `${path}.receivers`, errors))) {
+    const receiver = openReceiver(name, given, `${path}.receivers.${name}`, errors);
     if (receiver !== undefined) opened.set(name, receiver);
   }
   const known = [...Object.keys(isJsonMap(receivers) ? receivers : {}), OWNER];
-  const read = listOf(rules).map((rule, index) => readRule(rule, known, `${place}.rules[${index}]`, faults));
+  const read = listOf(rules).map((rule, index) => readRule(rule, known, `${path}.rules[${index}]`, errors));
   return { receivers: opened, rules: read };
 }
 
-function openReceiver(name: string, given: Json, place: string, faults: Fault[]): Receiver | undefined {
-  const { type: written = '', ...options } = membersOf(given, place, faults);
+function openReceiver(name: string, given: Json, path: string, errors: ValidationError[]): Receiver | undefined {
+  const { type: written = '', ...options } = membersOf(given, path, errors);
   const types = Object.keys(RECEIVERS);
   const type = String(written).trim().toLowerCase();
   const kind = Object.hasOwn(RECEIVERS, type) ? RECEIVERS[type] : undefined;
   if (name === OWNER || name.includes('@')) {
-    refuse(faults, place, 'a name without @, other than owner', 'is reserved for email recipients');
+    addError(errors, path, 'a name without @, other than owner', 'is reserved for email recipients');
   }
   if (kind === undefined) {
-    refuse(faults, `${place}.type`, types.join(', '), type === '' ? 'is missing' : `is ${asKnown(type, types)}`);
+    addError(
+      errors,
+      `${path}.type`,
+      types.join(', '),
+      type === '' ? 'is missing' : `is ${describeUnknown(type, types)}`,
+    );
     return undefined;
   }
   const texts = Object.entries(options).map(([option, value]) => [option, textOf(value)]);
-  const opened = kind.open(Object.fromEntries(texts), place);
+  const opened = kind.open(Object.fromEntries(texts), path);
   if (typeof opened === 'function') return { send: opened, readers: kind.readers, happenings: kind.happenings };
-  faults.push(...opened.map((fault) => ({ ...fault, value: undefined })));
+  errors.push(...opened.map((error) => ({ ...error, value: undefined })));
   return undefined;
 }
 
-function readRule(given: Json, known: readonly string[], place: string, faults: Fault[]): Rule {
-  const { labels = {}, on = null, to = [], ...others } = membersOf(given, place, faults);
-  refuseNames(Object.keys(others), ['labels', 'on', 'to'], place, faults);
-  const wanted = Object.entries(membersOf(labels, `${place}.labels`, faults)).map(([name, value]) => {
-    const fault = tagValueFault(name, String(value));
-    if (fault !== null) faults.push({ ...fault, field: `${place}.labels.${name}` });
+function readRule(given: Json, known: readonly string[], path: string, errors: ValidationError[]): Rule {
+  const { labels = {}, on = null, to = [], ...others } = membersOf(given, path, errors);
+  rejectUnknownKeys(Object.keys(others), ['labels', 'on', 'to'], path, errors);
+  const wanted = Object.entries(membersOf(labels, `${path}.labels`, errors)).map(([name, value]) => {
+    const error = validateSelector(name, String(value));
+    if (error !== null) errors.push({ ...error, field: `${path}.labels.${name}` });
     return [name, String(value)] as const;
   });
-  const receivers = listOf(to).flatMap((names) => receiversIn(String(names)));
+  const receivers = listOf(to).flatMap((names) => parseRecipients(String(names)));
   for (const name of receivers) {
     if (name.includes('@') || known.includes(name)) continue;
-    refuse(faults, `${place}.to`, `${known.join(', ')}, or email addresses`, `names ${asKnown(name, known)}`);
+    addError(errors, `${path}.to`, `${known.join(', ')}, or email addresses`, `names ${describeUnknown(name, known)}`);
   }
-  if (receivers.length === 0) refuse(faults, `${place}.to`, 'receivers', 'is missing: the rule notifies nobody');
+  if (receivers.length === 0) addError(errors, `${path}.to`, 'receivers', 'is missing: the rule notifies nobody');
   return {
     labels: Object.fromEntries(wanted),
-    on: on === null ? null : readHappenings(on, `${place}.on`, faults),
+    on: on === null ? null : readEventTypes(on, `${path}.on`, errors),
     to: receivers,
   };
 }
 
-function readHappenings(given: Json, place: string, faults: Fault[]): readonly Happening[] {
+function readEventTypes(given: Json, path: string, errors: ValidationError[]): readonly Happening[] {
   const known = Object.keys(HAPPENINGS) as Happening[];
-  const words = wordsIn(given);
-  if (words.length === 0) refuse(faults, place, known.join(', '), 'is empty');
+  const words = splitKeywords(given);
+  if (words.length === 0) addError(errors, path, known.join(', '), 'is empty');
   return words.flatMap((word) => {
     const happening = known.find((name) => name === word);
-    if (happening === undefined) refuse(faults, place, known.join(', '), `names ${asKnown(word, known)}`);
+    if (happening === undefined) addError(errors, path, known.join(', '), `names ${describeUnknown(word, known)}`);
     return happening ?? [];
   });
 }
@@ -99,21 +104,26 @@ function listOf(given: Json): readonly Json[] {
   return Array.isArray(given) ? given : [given];
 }
 
-function membersOf(given: Json, place: string, faults: Fault[]): JsonMap {
+function membersOf(given: Json, path: string, errors: ValidationError[]): JsonMap {
   if (isJsonMap(given)) return given;
-  refuse(faults, place, 'a JSON object', 'is not an object');
+  addError(errors, path, 'a JSON object', 'is not an object');
   return {};
 }
 
-function refuseNames(names: readonly string[], allowed: readonly string[], place: string, faults: Fault[]): void {
-  for (const name of names) refuse(faults, place, allowed.join(', '), `has ${asKnown(name, allowed)}`);
+function rejectUnknownKeys(
+  names: readonly string[],
+  allowed: readonly string[],
+  path: string,
+  errors: ValidationError[],
+): void {
+  for (const name of names) addError(errors, path, allowed.join(', '), `has ${describeUnknown(name, allowed)}`);
 }
 
-function asKnown(name: string, known: readonly string[]): string {
+function describeUnknown(name: string, known: readonly string[]): string {
   const nearest = nearestName(name, known);
   return `${JSON.stringify(name)}, which is not known${nearest === undefined ? '' : ` (did you mean ${nearest}?)`}`;
 }
 
-function refuse(faults: Fault[], field: string, allowed: string, message: string): void {
-  faults.push({ field, value: undefined, allowed, message });
+function addError(errors: ValidationError[], field: string, allowed: string, message: string): void {
+  errors.push({ field, value: undefined, allowed, message });
 }

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { atAddress, messageOf } from '../base/errors.ts';
-import { ADDRESS_MS, trustedAuthorities } from '../base/system-outgoing.ts';
-import type { Written } from '../jobs/options/message-variables.ts';
-import { Refusal } from './lanes.ts';
+import { CONNECT_ATTEMPT_MS, trustedCas } from '../base/system-outgoing.ts';
+import type { Renderer } from '../jobs/options/message-variables.ts';
+import { PermanentFailure } from './lanes.ts';
 
 export interface MailServer {
   readonly host: string;
@@ -16,7 +16,7 @@ export interface MailServer {
   readonly from: string;
   readonly subjectPrefix: string;
   /** A template that replaces the default body. */
-  readonly payload: Written | null;
+  readonly payload: Renderer | null;
 }
 
 export interface Mail {
@@ -43,20 +43,20 @@ export async function sendMail(server: MailServer, mail: Mail, signal: AbortSign
   const { host, port, username, password, from } = server;
   const hasLogin = username !== '';
   // Like Dkron, never send a password to another machine without TLS.
-  const isSecret = hasLogin && !LOOPBACK.test(host);
-  const secure = await beginsWithTls(host, port, signal).catch((error: unknown) => {
+  const needsTls = hasLogin && !LOOPBACK.test(host);
+  const secure = await usesImplicitTls(host, port, signal).catch((error: unknown) => {
     throw atAddress(`${host}:${port}`, error);
   });
   const transport = createTransport({
     host,
     port,
     secure,
-    requireTLS: isSecret,
+    requireTLS: needsTls,
     // Fall back to plain text if a server offers STARTTLS but cannot do it, for example without a certificate.
     opportunisticTLS: !hasLogin,
     // Where plain text would be acceptable, so is any certificate, as between mail servers.
-    tls: { ca: trustedAuthorities().certificates, rejectUnauthorized: isSecret || port === 465 },
-    autoSelectFamilyAttemptTimeout: ADDRESS_MS,
+    tls: { ca: trustedCas().certificates, rejectUnauthorized: needsTls || port === 465 },
+    autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS,
     connectionTimeout: GREETING_MS,
     greetingTimeout: GREETING_MS,
     ...(hasLogin ? { auth: { user: username, pass: password } } : {}),
@@ -77,9 +77,9 @@ export async function sendMail(server: MailServer, mail: Mail, signal: AbortSign
     signal,
   });
   await mailed.catch((error: unknown) => {
-    forgetDoor(host, port);
+    forgetProbe(host, port);
     const named = atAddress(`${host}:${port}`, error);
-    throw isFinal(error) ? new Refusal(messageOf(named)) : named;
+    throw isFinal(error) ? new PermanentFailure(messageOf(named)) : named;
   });
 }
 
@@ -98,21 +98,21 @@ const KNOWN_PORTS: ReadonlyMap<number, boolean> = new Map([
   [587, false],
 ]);
 /** How long to wait for a greeting. A plain SMTP server speaks first; an implicit TLS server does not. */
-const SPEAKS_MS = 3_000;
+const PROBE_GREETING_MS = 3_000;
 
 /** Probe results for other ports, by `host:port`. It stays small, since only one server is configured at a time. */
-const shown = new Map<string, boolean>();
+const probed = new Map<string, boolean>();
 
 /** Whether the SMTP server expects TLS from the first byte. */
-async function beginsWithTls(host: string, port: number, signal: AbortSignal): Promise<boolean> {
-  const place = `${host}:${port}`;
-  const known = KNOWN_PORTS.get(port) ?? shown.get(place);
+async function usesImplicitTls(host: string, port: number, signal: AbortSignal): Promise<boolean> {
+  const address = `${host}:${port}`;
+  const known = KNOWN_PORTS.get(port) ?? probed.get(address);
   if (known !== undefined) return known;
-  const socket = connect({ host, port, autoSelectFamilyAttemptTimeout: ADDRESS_MS });
+  const socket = connect({ host, port, autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS });
   try {
     await once(socket, 'connect', { signal });
-    const isTls = !(await speaks(socket)) && (await takesTls(socket, signal));
-    shown.set(place, isTls);
+    const isTls = !(await sendsGreeting(socket)) && (await acceptsTls(socket, signal));
+    probed.set(address, isTls);
     return isTls;
   } finally {
     socket.destroy();
@@ -120,12 +120,12 @@ async function beginsWithTls(host: string, port: number, signal: AbortSignal): P
 }
 
 /** Probe again after a failure, since the server may have been replaced. */
-function forgetDoor(host: string, port: number): void {
-  shown.delete(`${host}:${port}`);
+function forgetProbe(host: string, port: number): void {
+  probed.delete(`${host}:${port}`);
 }
 
-async function speaks(socket: Socket): Promise<boolean> {
-  const inTime = AbortSignal.timeout(SPEAKS_MS);
+async function sendsGreeting(socket: Socket): Promise<boolean> {
+  const inTime = AbortSignal.timeout(PROBE_GREETING_MS);
   return once(socket, 'readable', { signal: inTime }).then(
     () => true,
     () => false,
@@ -133,7 +133,7 @@ async function speaks(socket: Socket): Promise<boolean> {
 }
 
 /** The probe sends no data, so any certificate is acceptable. */
-async function takesTls(socket: Socket, signal: AbortSignal): Promise<boolean> {
+async function acceptsTls(socket: Socket, signal: AbortSignal): Promise<boolean> {
   const secured = connectTls({ socket, rejectUnauthorized: false });
   return once(secured, 'secureConnect', { signal }).then(
     () => true,

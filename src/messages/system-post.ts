@@ -5,7 +5,7 @@ import { addAbortSignal } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { atAddress } from '../base/errors.ts';
 import { http } from '../base/system-http.ts';
-import { ADDRESS_MS, trustedAuthorities } from '../base/system-outgoing.ts';
+import { CONNECT_ATTEMPT_MS, trustedCas } from '../base/system-outgoing.ts';
 import { retryAfterMs } from '../base/system-retry-after.ts';
 import type { Headers } from '../jobs/options/http-options.ts';
 import { oneLine } from './plain-text.ts';
@@ -24,7 +24,7 @@ export type SendPost = (post: PostRequest, signal: AbortSignal) => Promise<void>
 export type AskPost = (post: PostRequest, signal: AbortSignal) => Promise<string>;
 
 /** The receiver responded with a status outside 200 to 299. */
-export class PostRefusal extends Error {
+export class HttpStatusError extends Error {
   readonly status: number;
   /** The delay from `Retry-After`, or null. */
   readonly pauseMs: number | null;
@@ -36,7 +36,7 @@ export class PostRefusal extends Error {
   }
 }
 
-const TOO_MANY = 429;
+const TOO_MANY_REQUESTS = 429;
 /** Must fit in a delivery attempt, which times out after 20 s. */
 const PAUSE_MS_MAX = 10_000;
 const PAUSE_MS_MIN = 50;
@@ -44,23 +44,23 @@ const PAUSE_MS_MIN = 50;
 /** How much of an error response is read. */
 const REASON_BYTES = 300;
 /** How much of a successful response `askPost` reads. */
-const ANSWER_BYTES = 4_000;
+const RESPONSE_BYTES = 4_000;
 /** How long an unneeded response body is drained. It may never end. */
-const REST_MS = 2_000;
+const DRAIN_MS = 2_000;
 
 /** Retries once after a 429 with a short `Retry-After`, which Slack sends above a few messages per second. */
 export async function sendPost(post: PostRequest, signal: AbortSignal): Promise<void> {
   const response = await exchange(post, signal).catch((error: unknown) => {
-    const { status = 0, pauseMs = null } = error instanceof PostRefusal ? error : {};
-    if (status !== TOO_MANY || pauseMs === null || pauseMs > PAUSE_MS_MAX) throw error;
+    const { status = 0, pauseMs = null } = error instanceof HttpStatusError ? error : {};
+    if (status !== TOO_MANY_REQUESTS || pauseMs === null || pauseMs > PAUSE_MS_MAX) throw error;
     return pause(Math.max(PAUSE_MS_MIN, pauseMs), undefined, { signal }).then(() => exchange(post, signal));
   });
   // Drain the response for a while: some servers abort their work when the client disconnects.
-  addAbortSignal(AbortSignal.timeout(REST_MS), response.resume());
+  addAbortSignal(AbortSignal.timeout(DRAIN_MS), response.resume());
 }
 
 export async function askPost(post: PostRequest, signal: AbortSignal): Promise<string> {
-  return readStart(await exchange(post, signal), ANSWER_BYTES);
+  return readStart(await exchange(post, signal), RESPONSE_BYTES);
 }
 
 /**
@@ -74,26 +74,26 @@ function exchange({ method, url, headers, body }: PostRequest, signal: AbortSign
       headers: headersOf(headers, body),
       signal,
       agent: false,
-      autoSelectFamilyAttemptTimeout: ADDRESS_MS,
+      autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS,
     };
     const request =
       url.protocol === 'https:'
-        ? httpsRequest(url, { ...options, ...serverName(url), ca: trustedAuthorities().certificates })
+        ? httpsRequest(url, { ...options, ...serverName(url), ca: trustedCas().certificates })
         : http.request(url, options);
     const fail = (error: Error) => reject(atAddress(url.host, error));
     request.on('error', fail);
     request.on('response', (response) => {
-      const { statusCode: status = 0, headers: answered } = response;
+      const { statusCode: status = 0, headers: responseHeaders } = response;
       response.on('error', fail);
       if (status >= 200 && status < 300) return resolve(response);
-      if (answered.location !== undefined) {
+      if (responseHeaders.location !== undefined) {
         response.destroy();
-        return reject(new PostRefusal(`: it is ${placeOf(answered.location, url)} now`, status));
+        return reject(new HttpStatusError(`: it is ${describeRedirect(responseHeaders.location, url)} now`, status));
       }
       readStart(response, REASON_BYTES).then((text) => {
         const reason = withoutPath(text, url);
-        const pauseMs = retryAfterMs(answered['retry-after'], Date.now()) ?? null;
-        reject(new PostRefusal(reason === '' ? '' : `: ${reason}`, status, pauseMs));
+        const pauseMs = retryAfterMs(responseHeaders['retry-after'], Date.now()) ?? null;
+        reject(new HttpStatusError(reason === '' ? '' : `: ${reason}`, status, pauseMs));
       }, reject);
     });
     request.end(body);
@@ -101,7 +101,7 @@ function exchange({ method, url, headers, body }: PostRequest, signal: AbortSign
 }
 
 /** Describes a redirect target without its path, which may be a secret. */
-function placeOf(location: string, url: URL): string {
+function describeRedirect(location: string, url: URL): string {
   const { origin = 'elsewhere' } = URL.canParse(location, url.href) ? new URL(location, url) : {};
   return origin === url.origin ? 'at another path' : `at ${origin}`;
 }

@@ -28,19 +28,19 @@ export interface VariableSource {
 export function variablesOf(source: VariableSource, { nodeName, publicUrl, zones }: Sender): Variables {
   const { job, run, startedMs, finishedMs } = source;
   const zone = zones.table(job.zone) ?? UTC;
-  const written = (ms: number | null) => (ms === null ? '' : writeInstantIn(ms, zone));
-  const ofDkron = {
+  const formatTime = (ms: number | null) => (ms === null ? '' : writeInstantIn(ms, zone));
+  const dkronVariables = {
     JobName: job.name,
     Success: String(source.isSuccess),
     Output: source.output,
     NodeName: source.node,
-    StartTime: written(startedMs),
-    FinishedAt: written(finishedMs),
+    StartTime: formatTime(startedMs),
+    FinishedAt: formatTime(finishedMs),
     ReportingNode: nodeName,
   };
   return {
-    ...ofDkron,
-    Report: reportOf(ofDkron),
+    ...dkronVariables,
+    Report: reportOf(dkronVariables),
     Happening: source.happening,
     Title: source.title,
     Reason: source.reason,
@@ -52,8 +52,8 @@ export function variablesOf(source: VariableSource, { nodeName, publicUrl, zones
 
 /** Returns the web UI link to a run, or to the job if `run` is ''. */
 export function linkTo(publicUrl: string, job: string, run: string): string {
-  const ofRun = run === '' ? '' : `/runs/${encodeURIComponent(run)}`;
-  return `${publicUrl}/ui/jobs/${encodeURIComponent(job)}${ofRun}`;
+  const runPath = run === '' ? '' : `/runs/${encodeURIComponent(run)}`;
+  return `${publicUrl}/ui/jobs/${encodeURIComponent(job)}${runPath}`;
 }
 
 function reportOf(

@@ -3,18 +3,18 @@
  * notifications cost nothing. `apply` calls this code, so its results may change only with a feature level.
  */
 
-import { addressesIn } from '../jobs/addresses.ts';
+import { findEmailAddresses } from '../jobs/addresses.ts';
 import type { Happening } from '../jobs/happening.ts';
 import type { Notify } from '../jobs/notify.ts';
-import { meetsTag } from '../jobs/placement.ts';
+import { matchesSelector } from '../jobs/placement.ts';
 
 /** One subscription from the servers' rules. The leader stores it in the state. */
-export interface Wish {
+export interface NotificationSubscription {
   readonly happenings: readonly Happening[];
   /** Labels that the job must have, in the syntax of tag selectors: `prod`, `prod|staging`, `!test`. */
   readonly labels: Readonly<Record<string, string>>;
   /** `people` get a limited number per hour, then a summary. `programs`, such as heartbeat monitors, get every one. */
-  readonly readers: Readers;
+  readonly readers: Audience;
   /**
    * A receiver name, an email address, or `owner`. The state stores only `owner`, which does not match jobs without an
    * owner address.
@@ -29,15 +29,22 @@ export interface Wish {
 /** The recipient that stands for a job's `owner_email`. */
 export const OWNER = 'owner';
 
-export type Readers = 'people' | 'programs';
+export type Audience = 'people' | 'programs';
 
 /** The default event types: problems and recovery from them. */
-export const PROBLEMS: readonly Happening[] = ['failed', 'recovered', 'missed', 'slow', 'not-started', 'not-succeeded'];
+export const PROBLEM_EVENTS: readonly Happening[] = [
+  'failed',
+  'recovered',
+  'missed',
+  'slow',
+  'not-started',
+  'not-succeeded',
+];
 
 /** The defaults for email addresses. */
-export const BY_MAIL = { readers: 'people', happenings: PROBLEMS } as const;
+export const EMAIL_DEFAULTS = { readers: 'people', happenings: PROBLEM_EVENTS } as const;
 
-interface ToldJob {
+interface NotifiedJob {
   readonly labels: Readonly<Record<string, string>>;
   readonly ownerEmail: string;
   readonly notify: Notify | null;
@@ -50,21 +57,28 @@ export interface Subject {
   readonly endOf?: Happening | undefined;
 }
 
-type Wanted = Pick<Wish, 'happenings' | 'readers' | 'to'>;
+type Match = Pick<NotificationSubscription, 'happenings' | 'readers' | 'to'>;
 
 /**
  * Returns the subscriptions that match, from the servers' rules and the job's `notify` field. The state checks whether
  * there are any, so that a notification without recipients does not count towards the hourly limit. The notifier uses
  * them to find the recipients.
  */
-export function wishesFor(wishes: readonly Wish[], subject: Subject, job: ToldJob): readonly Wanted[] {
+export function matchingSubscriptions(
+  subscriptions: readonly NotificationSubscription[],
+  subject: Subject,
+  job: NotifiedJob,
+): readonly Match[] {
   const { notify, labels } = job;
   const { happening, summed = happening, endOf = summed } = subject;
-  const ruled = wishes.filter(
-    (wish) => wish.receiver === undefined && !(wish.isDefault && notify !== null) && hasLabels(labels, wish.labels),
+  const fromRules = subscriptions.filter(
+    (subscription) =>
+      subscription.receiver === undefined &&
+      !(subscription.isDefault && notify !== null) &&
+      hasLabels(labels, subscription.labels),
   );
-  const hasOwner = addressesIn(job.ownerEmail).length > 0;
-  return [...ruled, ...ownWishes(wishes, notify)].filter(
+  const hasOwner = findEmailAddresses(job.ownerEmail).length > 0;
+  return [...fromRules, ...jobSubscriptions(subscriptions, notify)].filter(
     ({ to, happenings }) => wants(happenings, summed) && wants(happenings, endOf) && (to !== OWNER || hasOwner),
   );
 }
@@ -74,16 +88,16 @@ function wants(happenings: readonly Happening[], happening: Happening): boolean 
   return happenings.includes(happening) || (happening === 'waiting' && happenings.includes('missed'));
 }
 
-function ownWishes(wishes: readonly Wish[], notify: Notify | null): readonly Wanted[] {
+function jobSubscriptions(subscriptions: readonly NotificationSubscription[], notify: Notify | null): readonly Match[] {
   if (notify === null) return [];
   return (notify.to ?? [OWNER]).map((to) => {
-    const { readers, happenings } = wishes.find(({ receiver }) => receiver === to) ?? BY_MAIL;
+    const { readers, happenings } = subscriptions.find(({ receiver }) => receiver === to) ?? EMAIL_DEFAULTS;
     return { to, readers, happenings: notify.on ?? happenings };
   });
 }
 
-function hasLabels(own: Readonly<Record<string, string>>, wanted: Wish['labels']): boolean {
+function hasLabels(own: Readonly<Record<string, string>>, wanted: NotificationSubscription['labels']): boolean {
   return Object.entries(wanted).every(([name, value]) =>
-    meetsTag(Object.hasOwn(own, name) ? own[name] : undefined, value),
+    matchesSelector(Object.hasOwn(own, name) ? own[name] : undefined, value),
   );
 }

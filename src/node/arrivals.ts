@@ -8,90 +8,90 @@ import type { ForwardFrame } from '../calls/forwards.ts';
 import { decodeFrame } from '../cluster/json-frame.ts';
 import type { Arrival, Channel, Transport } from '../cluster/transport.ts';
 import type {
-  BetweenOutputs,
   ForWorker,
   FromNode,
   OutputChunk,
+  OutputPeerMessage,
   OutputStored,
-  PartAnswer,
-  PartQuestion,
+  PartRequest,
+  PartResponse,
   ToNode,
 } from '../executors/protocol.ts';
-import type { BetweenDesks } from '../executors/workers/worker-call.ts';
+import type { WorkerRelayMessage } from '../executors/workers/worker-call.ts';
 import type { StateNotesFrame } from '../scheduler/storage/comparison-actor.ts';
 import type { Consensus } from './consensus.ts';
 import type { Work } from './work.ts';
 
 /** The two sides of a node. A side is null if the node lacks it or if it receives its frames on another thread. */
-export interface Doors {
+export interface NodeSides {
   readonly consensus: Pick<Consensus, 'raft' | 'scheduler' | 'forwards' | 'comparison'> | null;
   readonly work: Pick<Work, 'executor' | 'output' | 'workers'> | null;
 }
 
 const WARNINGS_PER_MINUTE = 1;
 
-export function receiveArrivals(
+export function routeFrames(
   transport: Pick<Transport, 'onArrival' | 'onUnreachable'>,
-  doors: Doors,
+  sides: NodeSides,
   { log, clock }: Pick<ActorSystem, 'log' | 'clock'>,
 ): void {
-  const limited = rateLimited(log, clock, WARNINGS_PER_MINUTE);
+  const limitedLog = rateLimited(log, clock, WARNINGS_PER_MINUTE);
   transport.onArrival((arrival) => {
-    const unknown = route(doors, arrival);
+    const unknown = route(sides, arrival);
     if (unknown === undefined) return;
     const { from, channel } = arrival;
-    limited.warn('dropped a message of a type unknown to this build', { type: unknown, from, channel });
+    limitedLog.warn('dropped a message of a type unknown to this build', { type: unknown, from, channel });
   });
-  transport.onUnreachable((node) => doors.consensus?.raft.send({ type: 'unreachable', node }));
+  transport.onUnreachable((node) => sides.consensus?.raft.send({ type: 'unreachable', node }));
 }
 
 /** Delivers a frame. Returns its message type if that type is unknown. */
-function route(doors: Doors, { channel, from, body }: Arrival): string | undefined {
+function route(sides: NodeSides, { channel, from, body }: Arrival): string | undefined {
   if (channel === 'raft' || channel === 'bulk') {
-    doors.consensus?.raft.send({ type: 'frame', from, channel, body });
+    sides.consensus?.raft.send({ type: 'frame', from, channel, body });
     return undefined;
   }
   const message = decodeFrame(body) as { readonly type?: unknown } | undefined;
   // Treat a corrupt frame as lost.
   if (typeof message?.type !== 'string') return undefined;
-  const receive = RECEIVERS[channel].get(message.type);
+  const receive = HANDLERS[channel].get(message.type);
   if (receive === undefined) return message.type.slice(0, TYPE_LENGTH_MAX);
-  receive(doors, message as never, from);
+  receive(sides, message as never, from);
   return undefined;
 }
 
 const TYPE_LENGTH_MAX = 50;
 
-type Receive<Message> = (doors: Doors, message: Message, from: string) => void;
+type Handler<Message> = (sides: NodeSides, message: Message, from: string) => void;
 
-type Rows<Message extends { readonly type: string }> = {
-  readonly [Type in Message['type']]: Receive<Extract<Message, { readonly type: Type }>>;
+type Handlers<Message extends { readonly type: string }> = {
+  readonly [Type in Message['type']]: Handler<Extract<Message, { readonly type: Type }>>;
 };
 
-const toScheduler: Receive<FromNode> = ({ consensus }, message) =>
+const toScheduler: Handler<FromNode> = ({ consensus }, message) =>
   consensus?.scheduler.send({ type: 'from-node', message });
-const toForwards: Receive<ForwardFrame> = ({ consensus }, frame, from) => consensus?.forwards.receive(from, frame);
-const toExecutor: Receive<ToNode | OutputStored | PartQuestion | ForWorker> = ({ work }, message) =>
+const toForwards: Handler<ForwardFrame> = ({ consensus }, frame, from) => consensus?.forwards.receive(from, frame);
+const toExecutor: Handler<ToNode | OutputStored | PartRequest | ForWorker> = ({ work }, message) =>
   work?.executor.send(message);
-const toOutput: Receive<BetweenOutputs> = ({ work }, message, from) =>
+const toOutput: Handler<OutputPeerMessage> = ({ work }, message, from) =>
   work?.output?.send({ type: 'from-server', server: from, message });
 
-const REPORTS: Rows<FromNode> = {
+const REPORTS: Handlers<FromNode> = {
   hello: toScheduler,
   heartbeat: toScheduler,
   leave: toScheduler,
   finish: toScheduler,
 };
 
-const FORWARDS: Rows<ForwardFrame | StateNotesFrame> = {
+const FORWARDS: Handlers<ForwardFrame | StateNotesFrame> = {
   forwards: toForwards,
   'membership-request': toForwards,
   'membership-answer': toForwards,
   'state-notes': ({ consensus }, { notes }, from) => consensus?.comparison.send({ type: 'told', from, notes }),
 };
 
-const WORK: Rows<
-  ToNode | OutputStored | PartQuestion | ForWorker | BetweenOutputs | OutputChunk | PartAnswer | BetweenDesks
+const WORK: Handlers<
+  ToNode | OutputStored | PartRequest | ForWorker | OutputPeerMessage | OutputChunk | PartResponse | WorkerRelayMessage
 > = {
   beacon: toExecutor,
   welcome: toExecutor,
@@ -114,8 +114,8 @@ const WORK: Rows<
 };
 
 /** Maps rather than objects, because the keys are untrusted input. */
-const work = new Map<string, Receive<never>>(Object.entries(WORK));
-const RECEIVERS: Readonly<Record<Exclude<Channel, 'raft' | 'bulk'>, ReadonlyMap<string, Receive<never>>>> = {
+const work = new Map<string, Handler<never>>(Object.entries(WORK));
+const HANDLERS: Readonly<Record<Exclude<Channel, 'raft' | 'bulk'>, ReadonlyMap<string, Handler<never>>>> = {
   report: new Map(Object.entries(REPORTS)),
   forward: new Map(Object.entries(FORWARDS)),
   exec: work,

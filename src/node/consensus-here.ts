@@ -4,13 +4,13 @@ import type { ActorRef } from '../actors/actor.ts';
 import type { ActorSystem } from '../actors/system.ts';
 import type { BackendMessage } from '../api/backend/change-feed.ts';
 import type { Transport } from '../cluster/transport.ts';
-import type { MessengerRef } from '../messages/messenger-actor.ts';
+import type { NotifierRef } from '../messages/messenger-actor.ts';
 import { startConsensus } from './consensus.ts';
-import { type PlacedConsensus, type Platform, transferLeadership } from './platform.ts';
+import { type ConsensusHandle, type Platform, transferLeadership } from './platform.ts';
 import type { Self, Timing } from './self.ts';
 import type { Work } from './work.ts';
 
-export async function startConsensusHere(
+export async function startInlineConsensus(
   { disk, zones, probes }: Platform,
   parts: {
     readonly self: Self;
@@ -19,9 +19,9 @@ export async function startConsensusHere(
     readonly transport: Transport | null;
     readonly work: Work;
     readonly backend: ActorRef<BackendMessage>;
-    readonly messenger: MessengerRef;
+    readonly messenger: NotifierRef;
   },
-): Promise<PlacedConsensus> {
+): Promise<ConsensusHandle> {
   const { self, timing, system, transport, work, backend, messenger } = parts;
   const consensus = await startConsensus({
     self,

@@ -8,14 +8,14 @@ import { askPromise } from '../actors/ask.ts';
 import { WorkerThread } from '../actors/worker-thread.ts';
 import type { LogLevel } from '../base/pino-log.ts';
 import { mergePromTexts } from '../base/prom-metrics.ts';
-import { tellingSlow } from '../base/slow-work.ts';
+import { warnIfSlow } from '../base/slow-work.ts';
 import { untilNoNativeWork } from '../base/system-native-work.ts';
 import { openCurrentState } from '../scheduler/storage/state-names.ts';
 import type { Disk } from '../store/disk.ts';
 import type { Storage } from '../store/storage.ts';
 import { ENTRY, THREAD, takeEarlyWorker } from './consensus-worker.ts';
-import type { NatsWay } from './nats-wires.ts';
-import { type PlacedConsensus, type Platform, transferLeadership } from './platform.ts';
+import type { NatsAccess } from './nats-wires.ts';
+import { type ConsensusHandle, type Platform, transferLeadership } from './platform.ts';
 import type { Self, Timing } from './self.ts';
 
 export interface ConsensusThreadConfig {
@@ -23,7 +23,7 @@ export interface ConsensusThreadConfig {
   readonly timing: Timing;
   readonly directory: string;
   /** Null on a standalone node. */
-  readonly nats: NatsWay | null;
+  readonly nats: NatsAccess | null;
 }
 
 const METRICS_MS = 1_000;
@@ -56,10 +56,10 @@ export interface ConsensusThread {
 export function consensusThread(options: {
   readonly directory: string;
   readonly disk: Disk;
-  readonly nats: NatsWay | null;
+  readonly nats: NatsAccess | null;
   readonly onStopProcess: (error: unknown, actor: string) => void;
 }): ConsensusThread {
-  let rest: ActorRef<ThreadMessage> | null = null;
+  let control: ActorRef<ThreadMessage> | null = null;
   let metrics: ActorRef<MetricsMessage, string> | null = null;
   return {
     async place({ self, timing, system }) {
@@ -73,8 +73,8 @@ export function consensusThread(options: {
         onStopProcess: options.onStopProcess,
         startDeadlineMs: START_DEADLINE_MS,
       });
-      await tellingSlow(system, 'its log and state, which a thread reads', thread.start());
-      rest = thread.link.ref('thread');
+      await warnIfSlow(system, 'its log and state, which a thread reads', thread.start());
+      control = thread.link.ref('thread');
       metrics = thread.link.ref('metrics');
       const reader = await openReader(options);
       return {
@@ -91,10 +91,10 @@ export function consensusThread(options: {
           await untilNoNativeWork();
           await thread.stop();
         },
-      } satisfies PlacedConsensus;
+      } satisfies ConsensusHandle;
     },
-    setLogLevel: (level) => rest?.send({ type: 'log-level', level }),
-    tryOtherNats: () => rest?.send({ type: 'other-nats' }),
+    setLogLevel: (level) => control?.send({ type: 'log-level', level }),
+    tryOtherNats: () => control?.send({ type: 'other-nats' }),
     async metricsText(mainText) {
       const outcome = metrics === null ? null : await askPromise(metrics, { type: 'metrics' }, METRICS_MS);
       const isUp = outcome?.type === 'answer';
@@ -124,13 +124,13 @@ async function openReader({
   let name = opened.name;
   let storage = opened.storage;
   /** Serializes the switches. */
-  let following = Promise.resolve();
+  let switching = Promise.resolve();
   return {
     storage: () => storage,
     follow(newName) {
       if (newName === name) return;
       name = newName;
-      following = following
+      switching = switching
         .then(async () => {
           const old = storage;
           storage = await disk.openStorage(newName);

@@ -2,20 +2,20 @@
  * Assembles the consensus side of a server: the Raft log, the state, and the Raft, scheduler and dispatcher actors. It
  * can run on any thread. Production and the simulator differ only in the options they pass.
  */
-import { type ActorRef, UNREFUSED } from '../actors/actor.ts';
+import { type ActorRef, LARGE_MAILBOX } from '../actors/actor.ts';
 import type { ActorSystem } from '../actors/system.ts';
 import { CodedError } from '../base/errors.ts';
 import type { Log } from '../base/telemetry.ts';
 import { createCallsActor } from '../calls/calls-actor.ts';
 import type { CallsAnswer, CallsMessage } from '../calls/calls-message.ts';
-import { Forwards } from '../calls/forwards.ts';
+import { Forwarder } from '../calls/forwards.ts';
 import { encodeFrame } from '../cluster/json-frame.ts';
 import type { Transport } from '../cluster/transport.ts';
 import { Dispatcher } from '../dispatcher/dispatcher.ts';
-import type { ExecutorAnswer, ExecutorMessage } from '../executors/executor-message.ts';
+import type { ExecutorMessage, ExecutorReply } from '../executors/executor-message.ts';
 import { addressed, type FromNode } from '../executors/protocol.ts';
 import type { Zones } from '../jobs/zone.ts';
-import type { MessengerRef } from '../messages/messenger-actor.ts';
+import type { NotifierRef } from '../messages/messenger-actor.ts';
 import { ballotFileOn } from '../raft/ballot.ts';
 import { findStateSource, hasLog, openLogStore } from '../raft/log-open.ts';
 import type { LogStore } from '../raft/log-store.ts';
@@ -34,7 +34,7 @@ import { keys } from '../scheduler/state/row-keys.ts';
 import type { NodeRow } from '../scheduler/state/rows.ts';
 import { State } from '../scheduler/state/state.ts';
 import { type ComparisonMessage, createComparisonActor } from '../scheduler/storage/comparison-actor.ts';
-import { distrustState, openSoundState } from '../scheduler/storage/opening.ts';
+import { distrustState, openVerifiedState } from '../scheduler/storage/opening.ts';
 import { createSnapshotPort, stateMeta } from '../scheduler/storage/snapshot.ts';
 import {
   type ConfigurationMessage,
@@ -44,7 +44,7 @@ import {
   type StateMessage,
 } from '../scheduler/storage/state-actor.ts';
 import type { StoredAnswer } from '../scheduler/storage/storing.ts';
-import { noteCleanStop } from '../scheduler/storage/verify.ts';
+import { recordCleanStop } from '../scheduler/storage/verify.ts';
 import type { Disk } from '../store/disk.ts';
 import type { Journal } from '../store/journal.ts';
 import type { Self, Timing } from './self.ts';
@@ -58,11 +58,11 @@ export interface ConsensusOptions {
   /** Null on a standalone node. */
   readonly transport: Transport | null;
   /** This node's executor actor, which may be on another thread. */
-  readonly executor: ActorRef<ExecutorMessage, ExecutorAnswer>;
+  readonly executor: ActorRef<ExecutorMessage, ExecutorReply>;
   /** Receives progress updates and serves this node's API clients. */
   readonly backend: ActorRef<Progress | EventsMessage | ConfigurationMessage, unknown>;
   /** Sends job notifications while this node is the leader. */
-  readonly messenger: MessengerRef;
+  readonly messenger: NotifierRef;
   readonly probes?: ConsensusProbes;
 }
 
@@ -76,7 +76,7 @@ export interface ConsensusProbes {
 export interface Consensus {
   readonly raft: ActorRef<RaftMessage, RaftAnswer>;
   readonly calls: ActorRef<CallsMessage, CallsAnswer>;
-  readonly forwards: Forwards;
+  readonly forwards: Forwarder;
   readonly scheduler: ActorRef<SchedulerMessage<FromNode>, CompleteAnswer>;
   readonly comparison: ActorRef<ComparisonMessage>;
   readonly stateActor: ActorRef<StateMessage, StoredAnswer>;
@@ -93,8 +93,8 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
   const { clusterUuid } = self;
   const ballot = ballotFileOn(disk);
   const { damage } = journal;
-  if (!(await hasLog(journal, ballot))) throw logIsLost(disk.label, self.name);
-  const opened = await openSoundState({
+  if (!(await hasLog(journal, ballot))) throw lostLogError(disk.label, self.name);
+  const opened = await openVerifiedState({
     disk,
     log: system.log,
     findSource: () => findStateSource({ journal, ballot, clusterUuid, node: self.node }),
@@ -103,8 +103,8 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
   const state = new State(opened.storage, self.knownLevel);
   const meta = stateMeta(opened.storage);
   const logStore = await openLogStore({ journal, ballot, clusterUuid, state: meta });
-  tellDamage(damage, logStore.isWounded, system.log);
-  lookAtLosses(logStore, meta, self.node, system.log);
+  warnOfCorruption(damage, logStore.isWounded, system.log);
+  checkDataLoss(logStore, meta, self.node, system.log);
   const schedules = new Schedules(zones, state);
   const { clock, log, metrics } = system;
   const snapshotPort = createSnapshotPort({
@@ -141,7 +141,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
   });
   const stateActor = system.spawn<StateMessage, StoredAnswer>({
     name: 'state',
-    ...UNREFUSED,
+    ...LARGE_MAILBOX,
     create: createStateActor({
       state,
       storageName: () => storageName,
@@ -149,9 +149,9 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
       leader: () => refs.scheduler,
       backend: () => backend,
       calls: () => refs.calls,
-      onConfiguration: (heard) => {
-        configuration = heard;
-        time.follow(heard.configuration.voters);
+      onConfiguration: (update) => {
+        configuration = update;
+        time.follow(update.configuration.voters);
       },
       onNoted: (note) => comparison.send({ type: 'noted', note, storage: storageName }),
       onApplied(entry, events) {
@@ -162,7 +162,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
   });
   const raft = system.spawn<RaftMessage, RaftAnswer>({
     name: 'raft',
-    ...UNREFUSED,
+    ...LARGE_MAILBOX,
     create: createRaftActor({
       nodeId: self.node,
       logStore,
@@ -179,7 +179,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
   refs.raft = raft;
   const scheduler = system.spawn<SchedulerMessage<FromNode>, CompleteAnswer>({
     name: 'scheduler',
-    ...UNREFUSED,
+    ...LARGE_MAILBOX,
     create: createSchedulerActor({
       state,
       schedules,
@@ -196,12 +196,12 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
           time,
           leader,
           toNode: (node, message, onUnheard) => {
-            const way = addressed(node, state.get<NodeRow>(keys.node(node))?.via, message);
-            if (way.to === self.node) return executor.send(way.message);
+            const route = addressed(node, state.get<NodeRow>(keys.node(node))?.via, message);
+            if (route.to === self.node) return executor.send(route.message);
             // The node may have restarted under another leader and never have contacted this server.
-            const boot = state.get<NodeRow>(keys.node(way.to))?.boot;
-            if (boot !== undefined) transport?.recordBoot(way.to, boot);
-            transport?.send(way.to, 'exec', encodeFrame(way.message), onUnheard);
+            const boot = state.get<NodeRow>(keys.node(route.to))?.boot;
+            if (boot !== undefined) transport?.recordBoot(route.to, boot);
+            transport?.send(route.to, 'exec', encodeFrame(route.message), onUnheard);
           },
           toAllNodes: (message) => {
             executor.send(message);
@@ -216,7 +216,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
     }),
   });
   refs.scheduler = scheduler;
-  const forwards = new Forwards({
+  const forwards = new Forwarder({
     scheduler,
     calls: () => refs.calls,
     send: (server, frame) => transport?.send(server, 'forward', frame),
@@ -224,7 +224,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
   });
   const calls = system.spawn<CallsMessage, CallsAnswer>({
     name: 'calls',
-    ...UNREFUSED,
+    ...LARGE_MAILBOX,
     create: createCallsActor({
       node: self.node,
       state,
@@ -251,24 +251,24 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
       // The other servers kept committing while this one was shutting down.
       const error = await new Promise<Error | null>((resolve) => state.flushLast(resolve));
       // Without this marker, the next start verifies every row.
-      if (error === null) await noteCleanStop(disk, storageName, state.storage);
+      if (error === null) await recordCleanStop(disk, storageName, state.storage);
     },
   };
 }
 
 /** Warns of log corruption. The disk needs checking even if the damaged entries were no longer needed. */
-function tellDamage(damage: Journal['damage'], isWounded: boolean, log: Log): void {
+function warnOfCorruption(damage: Journal['damage'], isWounded: boolean, log: Log): void {
   if (damage.length === 0) return;
-  const places = damage.slice(0, DAMAGE_SHOWN_MAX).map(({ where }) => where);
-  const rest = damage.length > places.length ? `; and ${damage.length - places.length} more` : '';
-  const harm = isWounded ? '' : '. Nothing that is still needed was lost';
-  log.warn(`raft log: ${places.join('; ')}${rest}${harm}. Check the disk`);
+  const locations = damage.slice(0, DAMAGE_SHOWN_MAX).map(({ where }) => where);
+  const rest = damage.length > locations.length ? `; and ${damage.length - locations.length} more` : '';
+  const impact = isWounded ? '' : '. Nothing that is still needed was lost';
+  log.warn(`raft log: ${locations.join('; ')}${rest}${impact}. Check the disk`);
 }
 
 const DAMAGE_SHOWN_MAX = 5;
 
 /** A lost log is never recreated: a server that forgot its votes could vote twice in one term. */
-function logIsLost(directory: string, name: string): CodedError {
+function lostLogError(directory: string, name: string): CodedError {
   return new CodedError(
     'directory-unusable',
     `${directory} has lost its log and its ballot, so this server no longer knows how it voted and must not ` +
@@ -278,7 +278,7 @@ function logIsLost(directory: string, name: string): CodedError {
 }
 
 /** Warns of data lost from the log or the state. Throws if there is no other voter to recover it from. */
-function lookAtLosses(logStore: LogStore, state: SnapshotMeta, node: string, log: Log): void {
+function checkDataLoss(logStore: LogStore, state: SnapshotMeta, node: string, log: Log): void {
   const { woundText, base, configurations } = logStore;
   const stateText =
     state.index < base.index

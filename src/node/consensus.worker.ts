@@ -7,11 +7,11 @@ import { reportLoopDelay } from '../base/system-clock.ts';
 import { openZones } from '../jobs/system-zones.ts';
 import type { Disk } from '../store/disk.ts';
 import { openSystemDisk } from '../store/system-disk.ts';
-import { receiveArrivals } from './arrivals.ts';
+import { routeFrames } from './arrivals.ts';
 import { startConsensus } from './consensus.ts';
 import type { ConsensusThreadConfig, MetricsMessage, ThreadMessage } from './consensus-thread.ts';
 import { THREAD } from './consensus-worker.ts';
-import { openConsensusWires } from './nats-wires.ts';
+import { openConsensusTransport } from './nats-wires.ts';
 
 const metrics = createPromMetrics();
 let disk: Disk | undefined;
@@ -43,29 +43,29 @@ serveThread<ConsensusThreadConfig>({
       }),
     });
     const backend = link.ref<BackendMessage, unknown>('backend');
-    const surroundings = {
+    const services = {
       ...{ clock: system.clock, log: system.log, metrics },
       onNatsProblem: (purpose: string, problem: string | null) =>
         backend.send({ type: 'nats-problem', purpose, problem }),
     };
-    const wires = nats === null ? null : openConsensusWires(nats, self, surroundings);
-    tryOther = () => wires?.tryOther();
+    const connections = nats === null ? null : openConsensusTransport(nats, self, services);
+    tryOther = () => connections?.tryOther();
     const consensus = await startConsensus({
       self,
       timing,
       system,
       disk,
       zones: openZones(),
-      transport: wires?.transport ?? null,
+      transport: connections?.transport ?? null,
       executor: link.ref('executor'),
       backend,
       messenger: link.ref('messenger'),
     });
-    if (wires !== null) receiveArrivals(wires.transport, { consensus, work: null }, system);
+    if (connections !== null) routeFrames(connections.transport, { consensus, work: null }, system);
     stopActors = async () => {
       system.stopAll();
       await consensus.stop();
-      await wires?.close();
+      await connections?.close();
     };
   },
   async stop() {

@@ -11,23 +11,23 @@
  * carries a settled `place` lists every attempt that the worker has started, so the remaining attempts can be
  * reassigned.
  */
-import { type ActorRef, UNREFUSED } from '../actors/actor.ts';
+import { type ActorRef, LARGE_MAILBOX } from '../actors/actor.ts';
 import { ActorSystem, type Turns } from '../actors/system.ts';
 import type { Random } from '../base/random.ts';
-import { setLast } from '../base/set-last.ts';
+import { lruSet } from '../base/set-last.ts';
 import { type Log, noMetrics } from '../base/telemetry.ts';
 import type { Clock, Timer } from '../base/time.ts';
 import { createExecutorActor } from '../executors/executor-actor.ts';
-import type { ExecutorActorOptions, ExecutorAnswer, ExecutorMessage, Resumed } from '../executors/executor-message.ts';
+import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply, Resumed } from '../executors/executor-message.ts';
 import type { ForWorker } from '../executors/protocol.ts';
 import { RemoteRuns, type Resuming } from '../executors/workers/remote-runs.ts';
 import { firstTasks, type WorkerAnswer, type WorkerCall } from '../executors/workers/worker-call.ts';
-import { workFor } from '../jobs/node-executors.ts';
+import { workerExecutorName } from '../jobs/node-executors.ts';
 import type { NodeRow } from '../scheduler/state/rows.ts';
 import { VolatileStorage } from '../store/volatile-storage.ts';
 import { drain } from './node-drain.ts';
 
-export interface WorkerSurroundings
+export interface WorkerServices
   extends Pick<ExecutorActorOptions, 'version' | 'knownLevel' | 'toLeader' | 'toServer' | 'servers' | 'leaseMs'>,
     Pick<ExecutorActorOptions, 'secretBox' | 'isTraced'> {
   readonly clock: Clock;
@@ -44,29 +44,29 @@ export interface WorkerSurroundings
 }
 
 /** An attempt that the worker started while another server hosted it. */
-export interface BegunRun extends Resuming {
+export interface StartedAttempt extends Resuming {
   readonly job: string;
   readonly run: string;
 }
 
-export interface HostedWorkerOptions extends WorkerSurroundings {
+export interface HostedWorkerOptions extends WorkerServices {
   readonly node: string;
   readonly boot: number;
   readonly call: WorkerCall;
-  readonly begun: readonly BegunRun[];
+  readonly begun: readonly StartedAttempt[];
   /** Called once this server has dropped the worker. */
   readonly onGone: () => void;
 }
 
 /** A worker that is silent for longer is considered gone, and its attempts are lost. */
-const SILENT_MS = 15_000;
-const LOOK_MS = 1_000;
+const WORKER_TIMEOUT_MS = 15_000;
+const CHECK_MS = 1_000;
 /** Maximum duration of a long poll. */
-const HELD_MS_MAX = 10_000;
+const POLL_MS_MAX = 10_000;
 /** Shorter long poll while an attempt is running that the worker must abort if its lease expires. */
-const HELD_MS_MAX_ANXIOUS = 1_500;
+const LEASED_POLL_MS_MAX = 1_500;
 /** Safety factor for clock drift. */
-const DOWN_FACTOR = 1.25;
+const CLOCK_DRIFT_FACTOR = 1.25;
 const SETTLED = '.settled';
 const CALLS_MAX = 20;
 /** Finished attempts to remember: a request in flight may still list them. */
@@ -77,26 +77,26 @@ export class HostedWorker {
   readonly #options: HostedWorkerOptions;
   readonly #system: ActorSystem;
   readonly #runs: RemoteRuns;
-  readonly #executor: ActorRef<ExecutorMessage, ExecutorAnswer>;
+  readonly #executor: ActorRef<ExecutorMessage, ExecutorReply>;
   #jobs: readonly string[];
-  #heardMs: number;
+  #lastSeenMs: number;
   /** Attempts that the worker has reported and whose results are not committed yet. */
-  readonly #owed = new Set<string>();
+  readonly #uncommitted = new Set<string>();
   readonly #acknowledged = new Map<string, true>();
-  readonly #toldStops = new Map<string, true>();
-  #waiting = new Set<() => void>();
+  readonly #sentStops = new Map<string, true>();
+  #waiters = new Set<() => void>();
   /** Monotonic time by which all responses from earlier servers have expired. */
   #settledMs = Number.POSITIVE_INFINITY;
-  #isResumedWhole = false;
+  #isFullyResumed = false;
   #isLeaving = false;
   #isDropped = false;
-  #look: Timer;
+  #checkTimer: Timer;
 
   constructor(options: HostedWorkerOptions) {
     const { node, boot, call, begun, server, clock, log, rowOf: _rowOf, onGone: _onGone, ...surroundings } = options;
     this.#options = options;
     this.#jobs = call.jobs;
-    this.#heardMs = clock.monotonic();
+    this.#lastSeenMs = clock.monotonic();
     this.#runs = new RemoteRuns(clock, () => this.#wake());
     const executors = new Map([['worker', this.#runs]]);
     const name = `${call.name}-${node.slice(0, 6)}`;
@@ -106,9 +106,9 @@ export class HostedWorker {
       log: log.with({ worker: name }),
       metrics: noMetrics,
     });
-    this.#executor = this.#system.spawn<ExecutorMessage, ExecutorAnswer>({
+    this.#executor = this.#system.spawn<ExecutorMessage, ExecutorReply>({
       name: 'executor',
-      ...UNREFUSED,
+      ...LARGE_MAILBOX,
       create: createExecutorActor({
         ...surroundings,
         // Attribute the output to the worker, so that servers send their acknowledgements to it.
@@ -124,19 +124,19 @@ export class HostedWorker {
           slots: call.slots,
           address: '',
         },
-        executorsHere: () => this.#jobs.map(workFor),
+        executorsHere: () => this.#jobs.map(workerExecutorName),
         // No disk is needed: the worker keeps its results until they are committed.
         storage: new VolatileStorage(),
-        isResumedWhole: () => this.#isResumedWhole,
+        isResumedWhole: () => this.#isFullyResumed,
         stored: { marks: [], finishes: [] },
         resumed: begun.map((run): Resumed => ({ ...run, executor: this.#runs, ending: this.#runs.follow(run) })),
       }),
     });
-    for (const { execution } of begun) this.#owed.add(execution);
-    this.#look = this.#lookLater();
+    for (const { execution } of begun) this.#uncommitted.add(execution);
+    this.#checkTimer = this.#scheduleCheck();
   }
 
-  get place(): Place {
+  get place(): WorkerLocation {
     const { server, boot } = this.#options;
     return { server, boot };
   }
@@ -150,13 +150,13 @@ export class HostedWorker {
 
   /** Returns the attempts in the request that are unknown here, and so may have come from another server. */
   unknownAttempts({ runs }: WorkerCall): readonly string[] {
-    const known = [this.#runs, this.#owed, this.#acknowledged];
+    const known = [this.#runs, this.#uncommitted, this.#acknowledged];
     return runs.flatMap(({ execution }) => (known.some((some) => some.has(execution)) ? [] : [execution]));
   }
 
   /** Returns how long this server may hold the request open. */
   heldMs({ waitMs }: Pick<WorkerCall, 'waitMs'>): number {
-    return Math.min(waitMs, this.#runs.isTriedAgain ? HELD_MS_MAX_ANXIOUS : HELD_MS_MAX);
+    return Math.min(waitMs, this.#runs.isTriedAgain ? LEASED_POLL_MS_MAX : POLL_MS_MAX);
   }
 
   /** Handles a message from the leader or another server. */
@@ -164,11 +164,11 @@ export class HostedWorker {
     this.#executor.send(message);
     const { boot, clock, downMs } = this.#options;
     if (message.type === 'welcome' && message.boot === boot)
-      this.#settledMs = Math.min(this.#settledMs, clock.monotonic() + DOWN_FACTOR * downMs);
+      this.#settledMs = Math.min(this.#settledMs, clock.monotonic() + CLOCK_DRIFT_FACTOR * downMs);
     if (message.type !== 'acknowledge') return;
     for (const execution of message.executions) {
-      this.#owed.delete(execution);
-      setLast(this.#acknowledged, execution, true, this.#rememberedMax);
+      this.#uncommitted.delete(execution);
+      lruSet(this.#acknowledged, execution, true, this.#rememberedMax);
     }
     this.#wake();
   }
@@ -177,41 +177,41 @@ export class HostedWorker {
   async call(call: WorkerCall): Promise<WorkerAnswer> {
     const { clock } = this.#options;
     const calledMs = clock.monotonic();
-    this.#heardMs = calledMs;
+    this.#lastSeenMs = calledMs;
     this.#jobs = call.jobs;
     for (const run of call.runs) {
-      if (this.#runs.has(run.execution)) this.#owed.add(run.execution);
+      if (this.#runs.has(run.execution)) this.#uncommitted.add(run.execution);
       this.#runs.hear(run);
     }
-    const place = writePlace(this.place);
+    const place = encodeLocation(this.place);
     // A request with a different `place` may predate the attempts.
     if (call.place === place || call.place === place + SETTLED) this.#runs.loseForgotten(call.runs);
-    this.#isResumedWhole ||= call.place === place + SETTLED;
+    this.#isFullyResumed ||= call.place === place + SETTLED;
     if (call.isLeaving) this.#leave();
     const untilMs = Math.min(calledMs + this.heldMs(call), calledMs < this.#settledMs ? this.#settledMs : Infinity);
     // The worker aborts its leased attempts unless it learns soon that the lease was renewed.
-    const isUnsure = call.runs.length > 0 && this.#runs.keptUntilMs <= calledMs;
+    const isLeaseExpired = call.runs.length > 0 && this.#runs.keptUntilMs <= calledMs;
     for (;;) {
-      const answer = this.#answer(call, calledMs);
+      const answer = this.#buildResponse(call, calledMs);
       const leftMs = untilMs - clock.monotonic();
-      const isNews =
+      const hasUpdate =
         answer.start.length + answer.done.length > 0 ||
-        answer.stop.some((one) => !this.#toldStops.has(one)) ||
-        (isUnsure && answer.validMs > 0);
+        answer.stop.some((one) => !this.#sentStops.has(one)) ||
+        (isLeaseExpired && answer.validMs > 0);
       const isOver = this.#isDropped || (this.#isLeaving && call.runs.length === 0);
-      if (isNews || isOver || leftMs <= 0 || this.#waiting.size >= CALLS_MAX) {
+      if (hasUpdate || isOver || leftMs <= 0 || this.#waiters.size >= CALLS_MAX) {
         for (const execution of answer.stop)
-          setLast(this.#toldStops, execution, true, this.#rememberedMax + call.runs.length);
+          lruSet(this.#sentStops, execution, true, this.#rememberedMax + call.runs.length);
         return answer;
       }
-      await this.#news(leftMs);
+      await this.#waitForChange(leftMs);
     }
   }
 
   /** Drops the worker without notifying anyone, because another server has taken over or this one is stopping. */
   drop(): void {
     this.#isDropped = true;
-    this.#look.cancel();
+    this.#checkTimer.cancel();
     this.#system.stopAll();
     this.#wake();
     this.#options.onGone();
@@ -221,58 +221,58 @@ export class HostedWorker {
     return REMEMBERED_PER_SLOT * this.#options.call.slots;
   }
 
-  #answer({ runs }: WorkerCall, calledMs: number): WorkerAnswer {
+  #buildResponse({ runs }: WorkerCall, calledMs: number): WorkerAnswer {
     const known = new Set(runs.map(({ execution }) => execution));
-    const untilMs = Math.min(this.#runs.keptUntilMs, calledMs + SILENT_MS);
+    const untilMs = Math.min(this.#runs.keptUntilMs, calledMs + WORKER_TIMEOUT_MS);
     const nowMs = this.#options.clock.monotonic();
-    const isKept = untilMs > nowMs;
+    const hasLease = untilMs > nowMs;
     const unknown = runs.filter(({ execution, end }) => end === null && !this.#runs.has(execution));
     return {
-      place: writePlace(this.place) + (nowMs < this.#settledMs ? '' : SETTLED),
-      start: isKept ? firstTasks(this.#runs.tasks.filter(({ execution }) => !known.has(execution))) : [],
+      place: encodeLocation(this.place) + (nowMs < this.#settledMs ? '' : SETTLED),
+      start: hasLease ? firstTasks(this.#runs.tasks.filter(({ execution }) => !known.has(execution))) : [],
       // The cluster considers attempts that are unknown here to be finished.
       stop: [...this.#runs.stopped, ...unknown.map(({ execution }) => execution)].filter((one) => known.has(one)),
-      done: runs.flatMap(({ execution, end }) => (end === null || this.#owed.has(execution) ? [] : [execution])),
+      done: runs.flatMap(({ execution, end }) => (end === null || this.#uncommitted.has(execution) ? [] : [execution])),
       validMs: Math.max(0, Math.round(untilMs - calledMs)),
     };
   }
 
-  #news(waitMs: number): Promise<void> {
+  #waitForChange(waitMs: number): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {
         timer.cancel();
-        this.#waiting.delete(wake);
+        this.#waiters.delete(wake);
         resolve();
       };
       const timer = this.#options.clock.after(waitMs, wake);
-      this.#waiting.add(wake);
+      this.#waiters.add(wake);
     });
   }
 
   #wake(): void {
-    for (const wake of [...this.#waiting]) wake();
+    for (const wake of [...this.#waiters]) wake();
   }
 
   /** Schedules the next liveness check. A disk failure during the check stops the process, as in an actor. */
-  #lookLater(): Timer {
+  #scheduleCheck(): Timer {
     const { clock, onStopProcess } = this.#options;
-    return clock.after(LOOK_MS, () => {
+    return clock.after(CHECK_MS, () => {
       try {
-        this.#lookAfter();
+        this.#checkLiveness();
       } catch (error) {
         onStopProcess(error, 'worker');
       }
     });
   }
 
-  #lookAfter(): void {
+  #checkLiveness(): void {
     const { clock, log, call } = this.#options;
     if (this.isReplaced) return this.drop();
-    this.#look = this.#lookLater();
+    this.#checkTimer = this.#scheduleCheck();
     // A server cut off from the leader may be cut off from the worker too, and must not declare attempts lost that
     // continue elsewhere.
-    if (this.#runs.keptUntilMs <= clock.monotonic()) this.#heardMs = clock.monotonic();
-    if (clock.monotonic() - this.#heardMs <= SILENT_MS) return;
+    if (this.#runs.keptUntilMs <= clock.monotonic()) this.#lastSeenMs = clock.monotonic();
+    if (clock.monotonic() - this.#lastSeenMs <= WORKER_TIMEOUT_MS) return;
     if (!this.#isLeaving) log.warn('worker timed out', { worker: call.name, jobs: this.#jobs.join() });
     this.#runs.loseAll();
     this.#leave();
@@ -289,17 +289,17 @@ export class HostedWorker {
 }
 
 /** The server that hosts a worker, and the incarnation of the worker's agent there. */
-export interface Place {
+export interface WorkerLocation {
   readonly server: string;
   readonly boot: number;
 }
 
 /** Encodes the `place` token, which the worker sends back with each request. */
-function writePlace({ server, boot }: Place): string {
+function encodeLocation({ server, boot }: WorkerLocation): string {
   return `${server}.${boot}`;
 }
 
-export function readPlace(text: string | null): Place | null {
+export function parseLocation(text: string | null): WorkerLocation | null {
   const [, server, boot] = /^([0-9a-z]{1,64})\.([0-9]{1,15})(?:\.|$)/.exec(text ?? '') ?? [];
   return server === undefined ? null : { server, boot: Number(boot) };
 }

@@ -10,15 +10,15 @@
 import type { Log, Metrics } from '../base/telemetry.ts';
 import type { Clock } from '../base/time.ts';
 import { type NatsConnection, openNatsConnection } from '../cluster/nats-connection.ts';
-import type { NatsDoor } from '../cluster/nats-door.ts';
+import type { NatsEndpoint } from '../cluster/nats-door.ts';
 import { openNatsTransport } from '../cluster/nats-transport.ts';
 import type { PeerBoots } from '../cluster/peer-boots.ts';
 import type { Channel, Transport } from '../cluster/transport.ts';
 import type { Self } from './self.ts';
 
 /** How a node connects to NATS. Plain data, so that it can be passed to the consensus thread. */
-export interface NatsWay {
-  readonly door: NatsDoor;
+export interface NatsAccess {
+  readonly door: NatsEndpoint;
   /** The cluster key. Empty if frames are not signed. */
   readonly key: Uint8Array;
   /** See `Addressee`. */
@@ -26,7 +26,7 @@ export interface NatsWay {
   readonly nodeName: string;
 }
 
-export interface Surroundings {
+export interface ConnectionServices {
   readonly clock: Clock;
   readonly log: Log;
   readonly metrics: Metrics;
@@ -34,22 +34,22 @@ export interface Surroundings {
   readonly onNatsProblem?: (purpose: string, problem: string | null) => void;
 }
 
-type Heard = Exclude<Channel, 'alive'>;
+type TransportChannel = Exclude<Channel, 'alive'>;
 
-const CONSENSUS_HEARS: readonly Heard[] = ['raft', 'bulk', 'report', 'forward'];
-const WORK_HEARS: readonly Heard[] = ['exec', 'leader'];
+const CONSENSUS_CHANNELS: readonly TransportChannel[] = ['raft', 'bulk', 'report', 'forward'];
+const WORK_CHANNELS: readonly TransportChannel[] = ['exec', 'leader'];
 
 /** Opens the transport of the consensus thread. */
-export function openConsensusWires(
-  way: NatsWay,
+export function openConsensusTransport(
+  access: NatsAccess,
   self: Self,
-  surroundings: Surroundings,
+  services: ConnectionServices,
 ): { readonly transport: Transport; tryOther(): void; close(): Promise<void> } {
-  const [raft, bulk] = [connectTo(way, 'raft', surroundings), connectTo(way, 'bulk', surroundings)];
+  const [raft, bulk] = [connectTo(access, 'raft', services), connectTo(access, 'bulk', services)];
   const transport = openNatsTransport({
-    ...addressed(way, self, surroundings),
+    ...transportOptions(access, self, services),
     thread: 'consensus',
-    hears: CONSENSUS_HEARS,
+    hears: CONSENSUS_CHANNELS,
     connectionOf: (channel) => (channel === 'raft' ? raft : bulk),
   });
   const close = async () => {
@@ -63,34 +63,38 @@ export function openConsensusWires(
 }
 
 /** Opens a node's first connection, which discovery uses before the node has joined a cluster. */
-export function openWorkConnection(way: NatsWay, surroundings: Surroundings): NatsConnection {
-  return connectTo(way, 'exec', surroundings);
+export function openWorkConnection(access: NatsAccess, services: ConnectionServices): NatsConnection {
+  return connectTo(access, 'exec', services);
 }
 
 /** Opens the main thread's transport. With `hearsAll` it also serves a consensus side on the same thread. */
-export function openWorkWires(
-  way: NatsWay,
+export function openWorkTransport(
+  access: NatsAccess,
   self: Self,
-  surroundings: Surroundings,
+  services: ConnectionServices,
   options: { readonly connection: NatsConnection; readonly boots: PeerBoots; readonly hearsAll: boolean },
 ): Transport {
   const { connection, boots, hearsAll } = options;
   return openNatsTransport({
-    ...addressed(way, self, surroundings),
-    hears: hearsAll ? [...CONSENSUS_HEARS, ...WORK_HEARS] : WORK_HEARS,
+    ...transportOptions(access, self, services),
+    hears: hearsAll ? [...CONSENSUS_CHANNELS, ...WORK_CHANNELS] : WORK_CHANNELS,
     connectionOf: () => connection,
     boots,
   });
 }
 
-function connectTo({ door, nodeName }: NatsWay, purpose: string, surroundings: Surroundings): NatsConnection {
-  const { onNatsProblem } = surroundings;
+function connectTo({ door, nodeName }: NatsAccess, purpose: string, services: ConnectionServices): NatsConnection {
+  const { onNatsProblem } = services;
   const onProblem = (problem: string | null): void => onNatsProblem?.(purpose, problem);
-  return openNatsConnection({ door, nodeName, purpose, ...surroundings, onProblem });
+  return openNatsConnection({ door, nodeName, purpose, ...services, onProblem });
 }
 
-function addressed(way: NatsWay, { node, boot, clusterUuid, cluster }: Self, surroundings: Surroundings) {
-  const { key, otherKey } = way;
+function transportOptions(
+  access: NatsAccess,
+  { node, boot, clusterUuid, cluster }: Self,
+  services: ConnectionServices,
+) {
+  const { key, otherKey } = access;
   const keys = { key, ...(otherKey === undefined ? {} : { otherKey }) };
-  return { self: { nodeId: node, boot, cluster: clusterUuid, ...keys }, clusterName: cluster, ...surroundings };
+  return { self: { nodeId: node, boot, cluster: clusterUuid, ...keys }, clusterName: cluster, ...services };
 }

@@ -1,6 +1,6 @@
 /** Loads a node's identity from its data directory, or creates it on the first start. */
 
-import { type Identity, joinCluster, noteLog, openIdentity } from '../cluster/identity.ts';
+import { type Identity, joinCluster, markHasLog, openIdentity } from '../cluster/identity.ts';
 import type { MachineStart } from '../jobs/machine-start.ts';
 import { ballotFileOn } from '../raft/ballot.ts';
 import { bootstrapLog } from '../raft/log-open.ts';
@@ -11,15 +11,16 @@ import type { NodeConfig, Platform } from './platform.ts';
 import type { Self } from './self.ts';
 
 /** Also bootstraps the Raft log on a server's first start. */
-export async function takeIdentity(config: NodeConfig, { disk, mint }: Pick<Platform, 'disk' | 'mint'>): Promise<Self> {
+export async function loadIdentity(config: NodeConfig, { disk, mint }: Pick<Platform, 'disk' | 'mint'>): Promise<Self> {
   const { cluster, nodeName, formation } = config;
   let identity = config.identity ?? (await openIdentity(disk, { clusterName: cluster, nodeName, mint }));
   const clusterUuid = identity.clusterUuid ?? formation?.clusterUuid ?? mint();
   const voters = formation?.voters ?? [identity.nodeId];
   if (identity.clusterUuid === null) identity = await joinCluster(disk, identity, clusterUuid);
-  if (config.isServer && !identity.hasLog) await beginLog(disk, identity, clusterUuid, voters);
+  if (config.isServer && !identity.hasLog) await initializeLog(disk, identity, clusterUuid, voters);
   const { machineBoot, outlivedMs } = config;
-  const machine = machineBoot === undefined ? {} : { machine: await noteMachine(disk, identity.boot, machineBoot) };
+  const machine =
+    machineBoot === undefined ? {} : { machine: await recordMachineBoot(disk, identity.boot, machineBoot) };
   return {
     ...machine,
     ...(outlivedMs === undefined ? {} : { outlivedMs }),
@@ -35,9 +36,9 @@ export async function takeIdentity(config: NodeConfig, { disk, mint }: Pick<Plat
 }
 
 /** Records the machine's boot id and reports whether it has rebooted. Older builds did not write this file. */
-async function noteMachine(disk: Disk, ownBoot: number, boot: string): Promise<MachineStart> {
-  const noted = await disk.readFile(MACHINE_FILE);
-  const before = noted && new TextDecoder().decode(noted);
+async function recordMachineBoot(disk: Disk, ownBoot: number, boot: string): Promise<MachineStart> {
+  const stored = await disk.readFile(MACHINE_FILE);
+  const before = stored && new TextDecoder().decode(stored);
   if (before !== boot) await disk.replaceFile(MACHINE_FILE, new TextEncoder().encode(boot));
   return { boot, isNew: before === undefined ? ownBoot === 1 : before !== boot };
 }
@@ -45,11 +46,16 @@ async function noteMachine(disk: Disk, ownBoot: number, boot: string): Promise<M
 const MACHINE_FILE = 'machine-boot';
 
 /** Safe to repeat after a crash between the steps, because entry 1 is always the same bytes. */
-async function beginLog(disk: Disk, identity: Identity, clusterUuid: string, voters: readonly string[]): Promise<void> {
+async function initializeLog(
+  disk: Disk,
+  identity: Identity,
+  clusterUuid: string,
+  voters: readonly string[],
+): Promise<void> {
   const journal = await disk.openJournal('log');
   const ballot = ballotFileOn(disk);
   // A server that joins an existing cluster receives entry 1 from its peers.
   await bootstrapLog(journal, ballot, clusterUuid, voters.includes(identity.nodeId) ? voters : []);
   await journal.close();
-  await noteLog(disk, identity);
+  await markHasLog(disk, identity);
 }

@@ -12,22 +12,22 @@
 import assert from 'node:assert/strict';
 import { ActorSystem } from '../actors/system.ts';
 import type { ServerBackend } from '../api/backend/server-backend.ts';
-import type { MessengerTools } from '../messages/message.ts';
+import type { NotifierTools } from '../messages/message.ts';
 import {
-  createMessengerActor,
-  type MessengerAnswer,
-  type MessengerMessage,
-  type MessengerRef,
-  SILENT,
+  createNotifierActor,
+  NOOP_NOTIFIER,
+  type NotifierAnswer,
+  type NotifierMessage,
+  type NotifierRef,
 } from '../messages/messenger-actor.ts';
 import type { ConfigurationMessage, Progress } from '../scheduler/storage/state-actor.ts';
-import { DiskRoom } from '../store/disk-room.ts';
+import { DiskSpaceMonitor } from '../store/disk-room.ts';
 import type { Shortage } from '../store/shortage.ts';
-import { receiveArrivals } from './arrivals.ts';
-import type { startConsensusHere } from './consensus-here.ts';
+import { routeFrames } from './arrivals.ts';
+import type { startInlineConsensus } from './consensus-here.ts';
 import { drain } from './node-drain.ts';
-import { takeIdentity } from './node-identity.ts';
-import type { NodeConfig, PlacedConsensus, Platform } from './platform.ts';
+import { loadIdentity } from './node-identity.ts';
+import type { ConsensusHandle, NodeConfig, Platform } from './platform.ts';
 import { DEFAULT_TIMING, type Self } from './self.ts';
 import type { ServerSide } from './server-side.ts';
 import { startWork, type Work } from './work.ts';
@@ -36,7 +36,7 @@ export interface RunningNode {
   readonly self: Self;
   readonly system: ActorSystem;
   /** Null on an agent. */
-  readonly consensus: PlacedConsensus | null;
+  readonly consensus: ConsensusHandle | null;
   readonly work: Work;
   /** The API backend; null on an agent. */
   readonly backend: ServerBackend | null;
@@ -62,24 +62,24 @@ export interface RunningNode {
 export interface ServerCode {
   readonly ServerSide: typeof ServerSide;
   /** Omitted if the platform runs the consensus side on its own thread. */
-  readonly startConsensusHere?: typeof startConsensusHere;
+  readonly startConsensusHere?: typeof startInlineConsensus;
 }
 
 /** `code` is required for a server. */
 export async function startNode(config: NodeConfig, platform: Platform, code?: ServerCode): Promise<RunningNode> {
-  const self = await takeIdentity(config, platform);
+  const self = await loadIdentity(config, platform);
   const { disk, clock, random, metrics, turns, executors, onStopProcess } = platform;
   const log = platform.log.with({ node: config.nodeName });
   const system = new ActorSystem({ thread: 'main', clock, random, log, metrics, turns, onStopProcess });
   const timing = { ...DEFAULT_TIMING, ...config.timing };
-  const room = new DiskRoom({ disk, minFreeBytes: config.minFreeBytes, metrics, log });
+  const room = new DiskSpaceMonitor({ disk, minFreeBytes: config.minFreeBytes, metrics, log });
   const transport = platform.connect?.(self) ?? null;
   const { isServer, tags, slots, version, address } = config;
   const common = { self, timing, system, transport };
   const server = code === undefined ? null : new code.ServerSide({ config, platform, self, system, room });
-  const messenger = startMessenger(system, platform, () => server?.backend);
+  const messenger = startNotifier(system, platform, () => server?.backend);
   // The consensus thread starts in parallel with the work side.
-  const placing = server === null ? undefined : platform.placeConsensus?.({ self, timing, system });
+  const consensusStarting = server === null ? undefined : platform.placeConsensus?.({ self, timing, system });
   const starting = startWork({
     ...common,
     disk,
@@ -100,18 +100,18 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     platform: { clock, random, turns, onStopProcess },
     scheduler: () => server?.consensus?.scheduler ?? null,
     // A standalone node need not wait: no other node can retry its attempts.
-    canBeHeard: transport === null ? undefined : placing,
+    canBeHeard: transport === null ? undefined : consensusStarting,
   });
-  const work = await withConsensus(starting, placing);
+  const work = await awaitWork(starting, consensusStarting);
   if (server !== null) {
     server.output = work.output;
     const parts = { ...common, work, backend: server.actor, messenger };
-    const placed = await (placing ?? code?.startConsensusHere?.(platform, parts));
-    assert(placed !== undefined, 'a server has a consensus side');
-    server.open(placed, work);
+    const handle = await (consensusStarting ?? code?.startConsensusHere?.(platform, parts));
+    assert(handle !== undefined, 'a server has a consensus side');
+    server.open(handle, work);
   }
   const { consensus = null, backend = null } = server ?? {};
-  if (transport !== null) receiveArrivals(transport, { consensus: consensus?.here ?? null, work }, system);
+  if (transport !== null) routeFrames(transport, { consensus: consensus?.here ?? null, work }, system);
   return {
     self,
     system,
@@ -142,31 +142,34 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
 }
 
 /** Time limits for fetching an output that may be on another server, or still on its way there. */
-const WHOLE_OUTPUT = { forMs: 2_000, waitMs: 1_000 };
+const OUTPUT_FETCH = { forMs: 2_000, waitMs: 1_000 };
 
-function startMessenger(
+function startNotifier(
   system: ActorSystem,
   { messenger }: Platform,
   backend: () => ServerBackend | null | undefined,
-): MessengerRef {
-  const outputOf: MessengerTools['outputOf'] = async (execution) =>
-    backend()?.output(execution, Number.POSITIVE_INFINITY, WHOLE_OUTPUT);
-  return system.spawn<MessengerMessage, MessengerAnswer>({
+): NotifierRef {
+  const outputOf: NotifierTools['outputOf'] = async (execution) =>
+    backend()?.output(execution, Number.POSITIVE_INFINITY, OUTPUT_FETCH);
+  return system.spawn<NotifierMessage, NotifierAnswer>({
     name: 'messenger',
-    create: createMessengerActor(messenger?.({ outputOf }) ?? SILENT),
+    create: createNotifierActor(messenger?.({ outputOf }) ?? NOOP_NOTIFIER),
   });
 }
 
 /** Waits for the work side, and stops the consensus thread if it fails to start. */
-async function withConsensus(starting: Promise<Work>, placing: Promise<PlacedConsensus> | undefined): Promise<Work> {
+async function awaitWork(
+  starting: Promise<Work>,
+  consensusStarting: Promise<ConsensusHandle> | undefined,
+): Promise<Work> {
   // Avoid an unhandled rejection; the caller awaits this promise later.
-  placing?.catch(() => {});
+  consensusStarting?.catch(() => {});
   try {
     return await starting;
   } catch (error) {
     // If the thread failed too, reporting either error will do.
-    const placed = await placing?.catch(() => undefined);
-    await placed?.stop();
+    const handle = await consensusStarting?.catch(() => undefined);
+    await handle?.stop();
     throw error;
   }
 }

@@ -10,7 +10,7 @@ import type { SecretBox } from '../cluster/secret-box.ts';
 import type { Transport } from '../cluster/transport.ts';
 import type { Executor } from '../executors/executor.ts';
 import type { Zones } from '../jobs/zone.ts';
-import type { Messenger, MessengerTools } from '../messages/message.ts';
+import type { Notifier, NotifierTools } from '../messages/message.ts';
 import type { ClusterSettings } from '../scheduler/state/settings.ts';
 import type { State } from '../scheduler/state/state.ts';
 import type { ConfigurationMessage, Progress } from '../scheduler/storage/state-actor.ts';
@@ -61,7 +61,7 @@ export interface Platform {
   /** Decrypts job secrets. Without it, no secret can be decrypted. */
   readonly secretBox?: SecretBox;
   /** Sends job notifications while this server is the leader. Without it, none are sent. */
-  readonly messenger?: (tools: MessengerTools) => Messenger;
+  readonly messenger?: (tools: NotifierTools) => Notifier;
   /** Returns a random id of 32 hex characters. */
   readonly mint: () => string;
   /** Additional readiness checks. */
@@ -92,11 +92,11 @@ export interface Platform {
     readonly self: Self;
     readonly timing: Timing;
     readonly system: ActorSystem;
-  }) => Promise<PlacedConsensus>;
+  }) => Promise<ConsensusHandle>;
 }
 
 /** A handle on the consensus side, on whichever thread it runs. */
-export interface PlacedConsensus extends Pick<Consensus, 'calls' | 'scheduler' | 'stateActor'> {
+export interface ConsensusHandle extends Pick<Consensus, 'calls' | 'scheduler' | 'stateActor'> {
   /** Null if it runs on another thread, which receives its own frames. */
   readonly here: Consensus | null;
   readonly state: State | null;

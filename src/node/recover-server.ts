@@ -12,15 +12,15 @@ import type { Log } from '../base/telemetry.ts';
 import { type Identity, readIdentity, saveIdentity } from '../cluster/identity.ts';
 import { successorUuid } from '../cluster/successor.ts';
 import { ballotFileOn } from '../raft/ballot.ts';
-import { beginLogAnew, findStateSource, openLogStore } from '../raft/log-open.ts';
+import { findStateSource, openLogStore, resetLogToState } from '../raft/log-open.ts';
 import type { LogStore } from '../raft/log-store.ts';
 import { apply } from '../scheduler/state/apply.ts';
 import { decodeCommand } from '../scheduler/state/command.ts';
-import { beginRecovery, isHeld } from '../scheduler/state/restore-rows.ts';
+import { beginRecovery, isRestoring } from '../scheduler/state/restore-rows.ts';
 import { State } from '../scheduler/state/state.ts';
-import { openSoundState } from '../scheduler/storage/opening.ts';
+import { openVerifiedState } from '../scheduler/storage/opening.ts';
 import { stateMeta } from '../scheduler/storage/snapshot.ts';
-import { noteCleanStop } from '../scheduler/storage/verify.ts';
+import { recordCleanStop } from '../scheduler/storage/verify.ts';
 import type { Disk } from '../store/disk.ts';
 
 export interface Recovered {
@@ -43,7 +43,7 @@ export interface RecoveryOptions {
   readonly mint: () => string;
 }
 
-const NOTE_FILE = 'recovery';
+const MARKER_FILE = 'recovery';
 
 export async function recoverServer(options: RecoveryOptions): Promise<Recovered> {
   const { disk, log, version, knownLevel, nowMs } = options;
@@ -53,19 +53,19 @@ export async function recoverServer(options: RecoveryOptions): Promise<Recovered
       'directory-unusable',
       `${disk.label} is not the data directory of a server that has joined a cluster`,
     );
-  const noted = await readNote(disk, found.nodeId);
-  const { oldUuid, oldNode } = noted ?? { oldUuid: found.clusterUuid, oldNode: found.nodeId };
+  const savedMarker = await readMarker(disk, found.nodeId);
+  const { oldUuid, oldNode } = savedMarker ?? { oldUuid: found.clusterUuid, oldNode: found.nodeId };
   const journal = await disk.openJournal('log');
   const ballot = ballotFileOn(disk);
   const findSource = async () => {
     const source = await findStateSource({ journal, ballot, clusterUuid: oldUuid, node: oldNode });
     return source === 'peers' ? 'nobody' : source;
   };
-  const { name, storage } = await openSoundState({ disk, log, findSource });
+  const { name, storage } = await openVerifiedState({ disk, log, findSource });
   const state = new State(storage, knownLevel);
   const { restoring } = state.meta;
-  const note = noted ?? { oldUuid, oldNode, ...successorOf(found, restoring?.backup, options.mint()) };
-  const { parentUuid, node } = note;
+  const marker = savedMarker ?? { oldUuid, oldNode, ...successorOf(found, restoring?.backup, options.mint()) };
+  const { parentUuid, node } = marker;
   const clusterUuid = successorUuid(parentUuid, node);
   // False if an interrupted recovery has already rewritten the state.
   const isStateOld = restoring?.backup !== clusterUuid;
@@ -73,11 +73,11 @@ export async function recoverServer(options: RecoveryOptions): Promise<Recovered
     ? await openLogStore({ journal, ballot, clusterUuid: oldUuid, state: stateMeta(storage) })
     : undefined;
   if (store !== undefined) await applyAll(state, store);
-  if (isHeld(state) && state.meta.restoring?.isComplete !== true)
+  if (isRestoring(state) && state.meta.restoring?.isComplete !== true)
     throw new CodedError('directory-unusable', 'a backup was being restored here: restore it into a new cluster');
 
   // From here until recovery completes, the server refuses to start, because its log belongs to another cluster.
-  await disk.replaceFile(NOTE_FILE, Buffer.from(JSON.stringify(note)));
+  await disk.replaceFile(MARKER_FILE, Buffer.from(JSON.stringify(marker)));
   const own = { nodeId: node, clusterUuid, formerUuids: [parentUuid], voters: [node], promise: null };
   const identity = await saveIdentity(disk, { ...found, ...own });
   if (store !== undefined) {
@@ -86,15 +86,15 @@ export async function recoverServer(options: RecoveryOptions): Promise<Recovered
     await flush(state);
   }
   const point = stateMeta(storage);
-  await noteCleanStop(disk, name, storage);
+  await recordCleanStop(disk, name, storage);
   await storage.close();
-  await beginLogAnew(journal, ballot, clusterUuid, point, node);
+  await resetLogToState(journal, ballot, clusterUuid, point, node);
   await journal.close();
-  await disk.replaceFile(NOTE_FILE, new Uint8Array());
+  await disk.replaceFile(MARKER_FILE, new Uint8Array());
   return { identity, jobs: state.meta.jobs, loggedMs: state.meta.loggedMs, woundText: store?.woundText ?? null };
 }
 
-interface Note {
+interface RecoveryMarker {
   /** The identity that the log and state had before recovery. */
   readonly oldUuid: string;
   readonly oldNode: string;
@@ -105,19 +105,19 @@ interface Note {
 
 /** The parent is the cluster that agents know: the predecessor, if an earlier recovery never elected a leader. */
 function successorOf({ clusterUuid, formerUuids }: Identity, recovered: string | undefined, node: string) {
-  const isUnled = recovered === clusterUuid;
-  return { parentUuid: (isUnled ? formerUuids?.[0] : undefined) ?? clusterUuid ?? '', node };
+  const hadNoLeader = recovered === clusterUuid;
+  return { parentUuid: (hadNoLeader ? formerUuids?.[0] : undefined) ?? clusterUuid ?? '', node };
 }
 
 /** Returns undefined if no recovery is in progress. Builds before 0.9.0 store only the old UUID and keep the id. */
-async function readNote(disk: Disk, nodeId: string): Promise<Note | undefined> {
-  const text = Buffer.from((await disk.readFile(NOTE_FILE)) ?? '').toString('utf8');
+async function readMarker(disk: Disk, nodeId: string): Promise<RecoveryMarker | undefined> {
+  const text = Buffer.from((await disk.readFile(MARKER_FILE)) ?? '').toString('utf8');
   if (text === '') return undefined;
-  if (text.startsWith('{')) return JSON.parse(text) as Note;
+  if (text.startsWith('{')) return JSON.parse(text) as RecoveryMarker;
   return { oldUuid: text, oldNode: nodeId, parentUuid: text, node: nodeId };
 }
 
-const PART_BYTES = 1024 * 1024;
+const BATCH_BYTES = 1024 * 1024;
 const UNFLUSHED_ROWS_MAX = 10_000;
 
 /** Applies all entries, including uncommitted ones: no quorum is left to decide which were committed. */
@@ -125,9 +125,9 @@ async function applyAll(state: State, store: LogStore): Promise<void> {
   while (state.meta.appliedIndex < store.lastIndex) {
     const from = state.meta.appliedIndex + 1;
     const entries =
-      store.slice(from, store.lastIndex + 1, PART_BYTES) ??
+      store.slice(from, store.lastIndex + 1, BATCH_BYTES) ??
       (await new Promise<ReturnType<LogStore['slice']>>((resolve, reject) =>
-        store.read(from, store.lastIndex + 1, PART_BYTES, (error, read) =>
+        store.read(from, store.lastIndex + 1, BATCH_BYTES, (error, read) =>
           error === null ? resolve(read) : reject(error),
         ),
       ));

@@ -14,11 +14,11 @@ import {
   NO_PROGRESS,
 } from '../api/backend/change-feed.ts';
 import {
-  type Hearing,
+  diskSpaceCheck,
   isJobGone,
   leaderCheck,
   logCheck,
-  roomCheck,
+  type Reachability,
   serversCheck,
   sessionCheck,
   stateCheck,
@@ -38,9 +38,9 @@ import { Schedules } from '../scheduler/leader/schedules.ts';
 import { keys } from '../scheduler/state/row-keys.ts';
 import type { JobRow, NodeRow } from '../scheduler/state/rows.ts';
 import type { ConfigurationMessage, Progress } from '../scheduler/storage/state-actor.ts';
-import type { DiskRoom } from '../store/disk-room.ts';
-import type { BegunRun } from './hosted-worker.ts';
-import type { NodeConfig, PlacedConsensus, Platform } from './platform.ts';
+import type { DiskSpaceMonitor } from '../store/disk-room.ts';
+import type { StartedAttempt } from './hosted-worker.ts';
+import type { ConsensusHandle, NodeConfig, Platform } from './platform.ts';
 import type { Self } from './self.ts';
 import type { Work } from './work.ts';
 
@@ -49,7 +49,7 @@ export interface ServerSideOptions {
   readonly platform: Platform;
   readonly self: Self;
   readonly system: ActorSystem;
-  readonly room: DiskRoom;
+  readonly room: DiskSpaceMonitor;
 }
 
 /** Returns the timeout of a worker job, or null if it has none. */
@@ -68,7 +68,7 @@ export class ServerSide {
   /** The output store actor; null until the work side has started. */
   output: Work['output'] = null;
   /** This and `backend` are null until `open` is called. */
-  consensus: PlacedConsensus | null = null;
+  consensus: ConsensusHandle | null = null;
   backend: ServerBackend | null = null;
   isDraining = false;
   readonly #options: ServerSideOptions;
@@ -113,7 +113,7 @@ export class ServerSide {
   }
 
   /** Returns those of the given executions that are still assigned to `node`. */
-  async begunRuns(node: string, executions: readonly string[]): Promise<readonly BegunRun[]> {
+  async begunRuns(node: string, executions: readonly string[]): Promise<readonly StartedAttempt[]> {
     const [reader, backend] = [this.#reader, this.backend];
     if (reader === null || backend === null) return [];
     await backend.catchUp();
@@ -135,7 +135,7 @@ export class ServerSide {
   }
 
   /** Creates the backend and starts serving clients. */
-  open(consensus: PlacedConsensus, { output, outputStorage }: Work): void {
+  open(consensus: ConsensusHandle, { output, outputStorage }: Work): void {
     const { config, platform, self } = this.#options;
     const reader = new DiskReader(consensus.reader);
     const names = new JobNames(reader);
@@ -177,21 +177,21 @@ export class ServerSide {
   #checks(reader: DiskReader) {
     const { config, platform, self, room } = this.#options;
     const { isDraining } = this;
-    const [leader, hearing] = [this.progress?.leader ?? null, this.#hearing];
+    const [leader, reachability] = [this.progress?.leader ?? null, this.#reachability];
     return [
-      leaderCheck(reader, leader, hearing),
+      leaderCheck(reader, leader, reachability),
       { name: 'not-draining', isOk: !isDraining, detail: isDraining ? 'the node is about to stop' : '' },
       logCheck(this.progress?.isDiskHanging === true),
       stateCheck(reader, platform.clock.now()),
       sessionCheck(reader, self, config.slots),
-      roomCheck(reader, room.shortage),
+      diskSpaceCheck(reader, room.shortage),
       // Without a leader, the leader check already lists the unreachable servers.
-      ...(leader === null ? [] : [serversCheck(reader, hearing)]),
+      ...(leader === null ? [] : [serversCheck(reader, reachability)]),
       ...(platform.checks?.() ?? []),
     ];
   }
 
-  get #hearing(): Hearing {
+  get #reachability(): Reachability {
     const { platform, self } = this.#options;
     const voters = this.configuration?.configuration.voters ?? self.voters;
     const heard = platform.heardNodes === undefined ? new Set(voters) : platform.heardNodes();

@@ -2,32 +2,32 @@
  * Assembles the work side of a node: its local store and the executor actor, plus the output store and worker registry
  * on a server. Messages addressed to this node go straight to the actor; all others are sent as frames.
  */
-import { type ActorRef, UNREFUSED } from '../actors/actor.ts';
+import { type ActorRef, LARGE_MAILBOX } from '../actors/actor.ts';
 import type { ActorSystem } from '../actors/system.ts';
 import { encodeFrame } from '../cluster/json-frame.ts';
 import type { SecretBox } from '../cluster/secret-box.ts';
 import type { Transport } from '../cluster/transport.ts';
 import type { Ending, Executor } from '../executors/executor.ts';
 import { createExecutorActor } from '../executors/executor-actor.ts';
-import type { ExecutorAnswer, ExecutorMessage, Resumed } from '../executors/executor-message.ts';
-import { addressed, type FromNode, type OutputChunk, type PartAnswer } from '../executors/protocol.ts';
-import { type NodeStoreState, openNodeStore, type StartedMark } from '../executors/results/node-store.ts';
-import { createOutputActor, type OutputAnswer, type OutputMessage } from '../executors/results/output-actor.ts';
+import type { ExecutorMessage, ExecutorReply, Resumed } from '../executors/executor-message.ts';
+import { addressed, type FromNode, type OutputChunk, type PartResponse } from '../executors/protocol.ts';
+import { type NodeStoreState, openNodeStore, type StartRecord } from '../executors/results/node-store.ts';
+import { createOutputActor, type OutputMessage, type OutputReply } from '../executors/results/output-actor.ts';
 import { taskOfItem } from '../executors/task-of-item.ts';
 import type { SchedulerMessage } from '../scheduler/leader/leader.ts';
 import type { NodeRow } from '../scheduler/state/rows.ts';
 import type { Disk } from '../store/disk.ts';
-import type { DiskRoom } from '../store/disk-room.ts';
+import type { DiskSpaceMonitor } from '../store/disk-room.ts';
 import type { Storage } from '../store/storage.ts';
 import type { Self, Timing } from './self.ts';
-import { WorkerDesk, type WorkerDeskOptions } from './worker-desk.ts';
+import { WorkerRegistry, type WorkerRegistryOptions } from './worker-desk.ts';
 
 export interface WorkOptions {
   readonly self: Self;
   readonly timing: Timing;
   readonly system: ActorSystem;
   readonly disk: Disk;
-  readonly room: DiskRoom;
+  readonly room: DiskSpaceMonitor;
   readonly isServer: boolean;
   readonly tags: Readonly<Record<string, string>>;
   readonly slots: number;
@@ -45,8 +45,8 @@ export interface WorkOptions {
   readonly isJobGone: (uid: string) => boolean;
   /** Reads a node's row from this server's copy of the state. */
   readonly rowOf: (node: string) => Pick<NodeRow, 'via' | 'boot'> | undefined;
-  readonly begunRuns: WorkerDeskOptions['begun'];
-  readonly platform: Pick<WorkerDeskOptions, 'clock' | 'random' | 'turns' | 'onStopProcess'>;
+  readonly begunRuns: WorkerRegistryOptions['begun'];
+  readonly platform: Pick<WorkerRegistryOptions, 'clock' | 'random' | 'turns' | 'onStopProcess'>;
   /** Returns this node's scheduler, or null on an agent. */
   readonly scheduler: () => ActorRef<SchedulerMessage<FromNode>, unknown> | null;
   /** Resolves once the node is able to reach a leader. */
@@ -54,11 +54,11 @@ export interface WorkOptions {
 }
 
 export interface Work {
-  readonly executor: ActorRef<ExecutorMessage, ExecutorAnswer>;
-  readonly output: ActorRef<OutputMessage, OutputAnswer> | null;
+  readonly executor: ActorRef<ExecutorMessage, ExecutorReply>;
+  readonly output: ActorRef<OutputMessage, OutputReply> | null;
   readonly outputStorage: Storage | null;
   /** Null on an agent. */
-  readonly workers: WorkerDesk | null;
+  readonly workers: WorkerRegistry | null;
 }
 
 /** Memory budget per storage. It is small because few rows are long-lived and few are read. */
@@ -77,7 +77,7 @@ export async function startWork(options: WorkOptions): Promise<Work> {
   const output =
     outputStorage === null
       ? null
-      : system.spawn<OutputMessage, OutputAnswer>({
+      : system.spawn<OutputMessage, OutputReply>({
           name: 'output',
           create: createOutputActor({
             server: self.node,
@@ -86,9 +86,9 @@ export async function startWork(options: WorkOptions): Promise<Work> {
             others: () => options.servers().filter((server) => server !== self.node),
             toServer: (server, message) => transport?.send(server, 'exec', encodeFrame(message)),
             toNode: (node, message) => {
-              const way = addressed(node, options.rowOf(node)?.via, message);
-              if (way.to === self.node) refs.executor?.send(way.message);
-              else transport?.send(way.to, 'exec', encodeFrame(way.message));
+              const route = addressed(node, options.rowOf(node)?.via, message);
+              if (route.to === self.node) refs.executor?.send(route.message);
+              else transport?.send(route.to, 'exec', encodeFrame(route.message));
             },
           }),
         });
@@ -96,15 +96,15 @@ export async function startWork(options: WorkOptions): Promise<Work> {
     if (leader === self.node) scheduler()?.send({ type: 'from-node', message });
     else transport?.send(leader, 'report', encodeFrame(message));
   };
-  const toServer = (server: string, message: OutputChunk | PartAnswer, node = self.node): void => {
+  const toServer = (server: string, message: OutputChunk | PartResponse, node = self.node): void => {
     if (server !== self.node) transport?.send(server, 'exec', encodeFrame(message));
     else
       output?.send(message.type === 'part' ? message : { type: 'chunk', node: message.node ?? node, chunk: message });
   };
-  const workers = isServer ? openDesk(options, { toLeader, toServer }) : null;
-  const executor = system.spawn<ExecutorMessage, ExecutorAnswer>({
+  const workers = isServer ? openWorkerRegistry(options, { toLeader, toServer }) : null;
+  const executor = system.spawn<ExecutorMessage, ExecutorReply>({
     name: 'executor',
-    ...UNREFUSED,
+    ...LARGE_MAILBOX,
     create: createExecutorActor({
       ...options,
       ...self,
@@ -122,11 +122,11 @@ export async function startWork(options: WorkOptions): Promise<Work> {
   return { executor, output, outputStorage, workers };
 }
 
-function openDesk(
+function openWorkerRegistry(
   { self, timing, system, version, isTraced, secretBox, transport, servers, begunRuns, rowOf, platform }: WorkOptions,
-  to: Pick<WorkerDeskOptions, 'toLeader' | 'toServer'>,
-): WorkerDesk {
-  return new WorkerDesk({
+  to: Pick<WorkerRegistryOptions, 'toLeader' | 'toServer'>,
+): WorkerRegistry {
+  return new WorkerRegistry({
     ...{ version, isTraced, transport, servers, knownLevel: self.knownLevel, leaseMs: timing.leaseMs },
     downMs: timing.leaseMs + timing.marginMs,
     ...(secretBox === undefined ? {} : { secretBox }),
@@ -142,7 +142,7 @@ async function resumeWork(
   stored: NodeStoreState,
   options: Pick<WorkOptions, 'executors' | 'secretBox' | 'isTraced'>,
 ): Promise<{ readonly stored: NodeStoreState; readonly resumed: readonly Resumed[] }> {
-  const found = stored.marks.flatMap((mark) => resumeElsewhere(mark, options) ?? []);
+  const found = stored.marks.flatMap((mark) => resumeRemote(mark, options) ?? []);
   for (const executor of new Set(options.executors.values())) {
     for (const run of (await executor.resume?.()) ?? []) found.push({ ...run, executor });
   }
@@ -150,13 +150,13 @@ async function resumeWork(
   const finished = new Set(stored.finishes.map(({ execution }) => execution));
   const resumed = found.filter(({ execution }) => !finished.has(execution));
   for (const { execution, executor } of found) if (finished.has(execution)) executor.stored?.([execution]);
-  const going = new Set(resumed.map(({ execution }) => execution));
-  return { stored: { ...stored, marks: stored.marks.filter(({ execution }) => !going.has(execution)) }, resumed };
+  const resumedIds = new Set(resumed.map(({ execution }) => execution));
+  return { stored: { ...stored, marks: stored.marks.filter(({ execution }) => !resumedIds.has(execution)) }, resumed };
 }
 
 /** Reattaches to an attempt that runs outside the node. Returns undefined for any other, or if that fails. */
-function resumeElsewhere(
-  { item, startedAtMs }: StartedMark,
+function resumeRemote(
+  { item, startedAtMs }: StartRecord,
   options: Pick<WorkOptions, 'executors' | 'secretBox' | 'isTraced'>,
 ): Resumed | undefined {
   const executor = options.executors.get(item?.executor ?? '');

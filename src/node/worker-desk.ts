@@ -4,57 +4,63 @@
  */
 import { CodedError } from '../base/errors.ts';
 import { sha256Hex } from '../base/hash.ts';
-import { setLast } from '../base/set-last.ts';
+import { lruSet } from '../base/set-last.ts';
 import { encodeFrame } from '../cluster/json-frame.ts';
 import type { Transport } from '../cluster/transport.ts';
 import type { ExecutorMessage } from '../executors/executor-message.ts';
-import type { BetweenDesks, WorkerAnswer, WorkerCall } from '../executors/workers/worker-call.ts';
-import { type BegunRun, HostedWorker, type Place, readPlace, type WorkerSurroundings } from './hosted-worker.ts';
+import type { WorkerAnswer, WorkerCall, WorkerRelayMessage } from '../executors/workers/worker-call.ts';
+import {
+  HostedWorker,
+  parseLocation,
+  type StartedAttempt,
+  type WorkerLocation,
+  type WorkerServices,
+} from './hosted-worker.ts';
 
-export interface WorkerDeskOptions extends WorkerSurroundings {
+export interface WorkerRegistryOptions extends WorkerServices {
   readonly transport: Transport | null;
   /** Returns those of the given executions that are still assigned to `node`, according to the latest state. */
-  readonly begun: (node: string, executions: readonly string[]) => Promise<readonly BegunRun[]>;
+  readonly begun: (node: string, executions: readonly string[]) => Promise<readonly StartedAttempt[]>;
 }
 
-interface Question {
+interface ForwardedRequest {
   /** Extends the timeout once the hosting server has accepted the request. */
   readonly heard: (heldMs: number) => void;
   readonly end: (answer: WorkerAnswer | null) => void;
 }
 
 /** Upper bound for a round trip between servers. */
-const WAY_MS = 2_000;
+const ROUND_TRIP_MS = 2_000;
 const NODE_ID_LENGTH = 32;
 /** Guards against a program that sends a new worker id with every request. */
 const WORKERS_MAX = 10_000;
 
-export class WorkerDesk {
-  readonly #options: WorkerDeskOptions;
+export class WorkerRegistry {
+  readonly #options: WorkerRegistryOptions;
   readonly #workers = new Map<string, HostedWorker>();
   /** Takeovers in progress. */
-  readonly #coming = new Map<string, Promise<void>>();
+  readonly #takeovers = new Map<string, Promise<void>>();
   /** The latest incarnation of each worker here, whose session may not be open yet. */
   readonly #boots = new Map<string, number>();
-  readonly #questions = new Map<number, Question>();
-  #lastQuestion = 0;
+  readonly #forwarded = new Map<number, ForwardedRequest>();
+  #lastRequestId = 0;
   #isClosed = false;
 
-  constructor(options: WorkerDeskOptions) {
+  constructor(options: WorkerRegistryOptions) {
     this.#options = options;
   }
 
   async call(call: WorkerCall): Promise<WorkerAnswer> {
-    const node = nodeOf(call.worker);
-    for (let asked: Place | null = null; ; ) {
-      const own = await this.#ownWorker(node, call, readPlace(call.place)?.boot ?? 0);
+    const node = workerNodeId(call.worker);
+    for (let asked: WorkerLocation | null = null; ; ) {
+      const own = await this.#localWorker(node, call, parseLocation(call.place)?.boot ?? 0);
       if (own !== undefined) return own.call(call);
-      const place = this.#newestPlace(node, call);
+      const place = this.#latestLocation(node, call);
       if (place === null || place.server === this.#options.server || place.boot === asked?.boot) {
-        await this.#taken(node, call, place);
+        await this.#takeOverOnce(node, call, place);
         continue;
       }
-      const answer = await this.#ask(place, call);
+      const answer = await this.#forward(place, call);
       if (answer !== null) return answer;
       // Retry, since another server may have taken the worker over in the meantime.
       asked = place;
@@ -62,35 +68,35 @@ export class WorkerDesk {
   }
 
   /** Returns the worker if it is still hosted here. `boot` is the latest incarnation that the caller knows of. */
-  async #ownWorker(node: string, call: WorkerCall, boot: number): Promise<HostedWorker | undefined> {
+  async #localWorker(node: string, call: WorkerCall, boot: number): Promise<HostedWorker | undefined> {
     const own = this.#workers.get(node);
     if (own === undefined) return undefined;
     const unknown = own.unknownAttempts(call);
     // An active attempt from another server needs a new incarnation that resumes it; this one would tell the worker to
     // stop it.
-    const isWhole = unknown.length === 0 || (await this.#options.begun(node, unknown)).length === 0;
-    if (this.#workers.get(node) !== own) return this.#ownWorker(node, call, boot);
-    if (isWhole && !own.isReplaced && own.place.boot >= boot) return own;
+    const knowsAllAttempts = unknown.length === 0 || (await this.#options.begun(node, unknown)).length === 0;
+    if (this.#workers.get(node) !== own) return this.#localWorker(node, call, boot);
+    if (knowsAllAttempts && !own.isReplaced && own.place.boot >= boot) return own;
     own.drop();
     return undefined;
   }
 
   /** Returns the newer of the stored and the reported location, since concurrent requests may disagree. */
-  #newestPlace(node: string, call: WorkerCall): Place | null {
-    const place = readPlace(call.place);
+  #latestLocation(node: string, call: WorkerCall): WorkerLocation | null {
+    const place = parseLocation(call.place);
     const { via: server, boot } = this.#options.rowOf(node) ?? {};
     return server !== undefined && boot !== undefined && boot >= (place?.boot ?? 0) ? { server, boot } : place;
   }
 
-  async #taken(node: string, call: WorkerCall, last: Place | null): Promise<void> {
-    if (this.#workers.size + this.#coming.size >= WORKERS_MAX && !this.#coming.has(node))
+  async #takeOverOnce(node: string, call: WorkerCall, last: WorkerLocation | null): Promise<void> {
+    if (this.#workers.size + this.#takeovers.size >= WORKERS_MAX && !this.#takeovers.has(node))
       throw new CodedError('overloaded', `this server has reached its limit of ${WORKERS_MAX} workers`);
-    const coming = this.#coming.get(node) ?? this.#take(node, call, last);
-    this.#coming.set(node, coming);
+    const takeover = this.#takeovers.get(node) ?? this.#takeOver(node, call, last);
+    this.#takeovers.set(node, takeover);
     try {
-      await coming;
+      await takeover;
     } finally {
-      this.#coming.delete(node);
+      this.#takeovers.delete(node);
     }
   }
 
@@ -100,21 +106,21 @@ export class WorkerDesk {
     for (const worker of this.#workers.values()) worker.receive(message);
   }
 
-  hear(message: BetweenDesks): void {
+  hear(message: WorkerRelayMessage): void {
     const { question } = message;
-    if (message.type === 'worker-heard') return this.#questions.get(question)?.heard(message.heldMs);
-    if (message.type === 'worker-answer') return this.#questions.get(question)?.end(message.answer);
-    void this.#answer(message);
+    if (message.type === 'worker-heard') return this.#forwarded.get(question)?.heard(message.heldMs);
+    if (message.type === 'worker-answer') return this.#forwarded.get(question)?.end(message.answer);
+    void this.#handleForwarded(message);
   }
 
   /** Handles a forwarded request. Null (not hosted here, or unconfirmed by a leader) makes the sender take over. */
-  async #answer({
+  async #handleForwarded({
     server,
     question,
     boot,
     call,
-  }: Extract<BetweenDesks, { readonly type: 'worker-call' }>): Promise<void> {
-    const worker = await this.#ownWorker(nodeOf(call.worker), call, boot).catch(() => undefined);
+  }: Extract<WorkerRelayMessage, { readonly type: 'worker-call' }>): Promise<void> {
+    const worker = await this.#localWorker(workerNodeId(call.worker), call, boot).catch(() => undefined);
     if (worker !== undefined) this.#send(server, { type: 'worker-heard', question, heldMs: worker.heldMs(call) });
     this.#send(server, { type: 'worker-answer', question, answer: (await worker?.call(call)) ?? null });
   }
@@ -126,36 +132,36 @@ export class WorkerDesk {
   }
 
   /** Forwards a request. Returns null if that server is unreachable or does not host the worker. */
-  #ask({ server, boot }: Place, call: WorkerCall): Promise<WorkerAnswer | null> {
+  #forward({ server, boot }: WorkerLocation, call: WorkerCall): Promise<WorkerAnswer | null> {
     const { clock, server: self } = this.#options;
-    this.#lastQuestion += 1;
-    const question = this.#lastQuestion;
+    this.#lastRequestId += 1;
+    const question = this.#lastRequestId;
     return new Promise((resolve) => {
       const end = (answer: WorkerAnswer | null): void => {
         timer.cancel();
-        this.#questions.delete(question);
+        this.#forwarded.delete(question);
         resolve(answer);
       };
       const heard = (heldMs: number): void => {
         timer.cancel();
-        timer = clock.after(heldMs + WAY_MS, () => end(null));
+        timer = clock.after(heldMs + ROUND_TRIP_MS, () => end(null));
       };
-      let timer = clock.after(WAY_MS, () => end(null));
-      this.#questions.set(question, { heard, end });
+      let timer = clock.after(ROUND_TRIP_MS, () => end(null));
+      this.#forwarded.set(question, { heard, end });
       this.#send(server, { type: 'worker-call', server: self, question, boot, call }, () => end(null));
     });
   }
 
-  #send(server: string, message: BetweenDesks, onUnheard?: () => void): void {
+  #send(server: string, message: WorkerRelayMessage, onUnheard?: () => void): void {
     this.#options.transport?.send(server, 'exec', encodeFrame(message), onUnheard);
   }
 
-  async #take(node: string, call: WorkerCall, last: Place | null): Promise<void> {
+  async #takeOver(node: string, call: WorkerCall, last: WorkerLocation | null): Promise<void> {
     const executions = call.runs.map(({ execution }) => execution);
     // This fails without a leader, which prevents takeovers while the latest assignments are unknown.
     const begun = await this.#options.begun(node, executions);
     if (this.#isClosed) throw new CodedError('no-leader', 'this server is shutting down; retry the request');
-    const boot = this.#ownBoot(
+    const boot = this.#uniqueBoot(
       Math.max((last?.boot ?? 0) + 1, (this.#boots.get(node) ?? 0) + 1, this.#options.clock.now()),
     );
     const worker: HostedWorker = new HostedWorker({
@@ -165,7 +171,7 @@ export class WorkerDesk {
       },
     });
     this.#workers.set(node, worker);
-    setLast(this.#boots, node, boot, WORKERS_MAX);
+    lruSet(this.#boots, node, boot, WORKERS_MAX);
   }
 
   /**
@@ -173,7 +179,7 @@ export class WorkerDesk {
    * flight, so two servers may take it over in the same millisecond, and the leader distinguishes incarnations only by
    * boot number.
    */
-  #ownBoot(least: number): number {
+  #uniqueBoot(least: number): number {
     const servers = this.#options.servers().toSorted();
     const count = servers.length + 1;
     // Remainder 0 is reserved for a server that does not know yet that it is a member.
@@ -183,6 +189,6 @@ export class WorkerDesk {
 }
 
 /** Derives a worker's node id by hashing, so that a worker cannot impersonate an existing node. */
-export function nodeOf(worker: string): string {
+export function workerNodeId(worker: string): string {
   return sha256Hex(`worker ${worker}`).slice(0, NODE_ID_LENGTH);
 }

@@ -1,19 +1,19 @@
 /** Reports Raft state: each role and configuration change to the listener, and the status on request. */
-import type { PlacedConfiguration } from './configuration.ts';
-import type { Configuration, PeerStatus, RaftStatus, Role, Standing } from './raft-protocol.ts';
-import type { Shell } from './shell.ts';
+import type { IndexedConfiguration } from './configuration.ts';
+import type { Configuration, PeerStatus, RaftStatus, Role, RoleStatus } from './raft-protocol.ts';
+import type { RaftDriver } from './shell.ts';
 import type { RaftState } from './state.ts';
 
-export class Announcements {
-  readonly #shell: Shell;
+export class StatusReporter {
+  readonly #driver: RaftDriver;
   /** Called when the role or the term changes. */
   readonly #onRole: (role: Role) => void;
-  #standing: Standing | null = null;
-  #placed: PlacedConfiguration | null = null;
+  #roleStatus: RoleStatus | null = null;
+  #reportedConfiguration: IndexedConfiguration | null = null;
   #isCommitted = false;
 
-  constructor(shell: Shell, onRole: (role: Role) => void) {
-    this.#shell = shell;
+  constructor(driver: RaftDriver, onRole: (role: Role) => void) {
+    this.#driver = driver;
     this.#onRole = onRole;
   }
 
@@ -23,11 +23,11 @@ export class Announcements {
   }
 
   #announceRole(): void {
-    const { listener, metrics, log, nameOf } = this.#shell.options;
-    const standing = standingOf(this.#shell.raft.state);
-    const last = this.#standing;
-    if (last !== null && isSame(last, standing)) return;
-    const { role, term, leader, isDiskHanging } = standing;
+    const { listener, metrics, log, nameOf } = this.#driver.options;
+    const roleStatus = roleStatusOf(this.#driver.raft.state);
+    const last = this.#roleStatus;
+    if (last !== null && isSame(last, roleStatus)) return;
+    const { role, term, leader, isDiskHanging } = roleStatus;
     if (last?.role !== role || last.term !== term) {
       this.#onRole(role);
       log.info(`raft: ${role}`, { term, leader: leader === null ? null : nameOf(leader) });
@@ -36,27 +36,28 @@ export class Announcements {
       log.warn(
         `raft: ${isDiskHanging ? 'the disk has not written the log for seconds; this server cannot acknowledge entries' : 'log writes have resumed'}`,
       );
-    this.#standing = standing;
+    this.#roleStatus = roleStatus;
     metrics.gauge('carillon_raft_leader', role === 'leader' ? 1 : 0);
     metrics.gauge('carillon_raft_term', term);
-    listener.send({ type: 'role', ...standing });
+    listener.send({ type: 'role', ...roleStatus });
   }
 
   #announceConfiguration(): void {
-    const { state } = this.#shell.raft;
-    const { listener, log, nameOf } = this.#shell.options;
+    const { state } = this.#driver.raft;
+    const { listener, log, nameOf } = this.#driver.options;
     const placed = state.log.configurations.latest;
     const isCommitted = state.isConfigurationCommitted;
-    if (placed === this.#placed && isCommitted === this.#isCommitted) return;
+    if (placed === this.#reportedConfiguration && isCommitted === this.#isCommitted) return;
     const { configuration, index } = placed;
-    if (placed !== this.#placed) log.info('raft: configuration', { index, ...namesOf(configuration, nameOf) });
-    this.#placed = placed;
+    if (placed !== this.#reportedConfiguration)
+      log.info('raft: configuration', { index, ...namesOf(configuration, nameOf) });
+    this.#reportedConfiguration = placed;
     this.#isCommitted = isCommitted;
     listener.send({ type: 'configuration', configuration, index, isCommitted });
   }
 }
 
-function standingOf(state: RaftState): Standing {
+function roleStatusOf(state: RaftState): RoleStatus {
   const { term, leader, termStart, log, isWounded, isDiskHanging, silentVoters } = state;
   const role = roleOf(state);
   return {
@@ -71,7 +72,7 @@ function standingOf(state: RaftState): Standing {
 }
 
 /** Runs after every message, so it avoids building arrays. */
-function isSame(left: Standing, right: Standing): boolean {
+function isSame(left: RoleStatus, right: RoleStatus): boolean {
   return (
     left.role === right.role &&
     left.term === right.term &&

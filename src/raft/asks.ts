@@ -3,7 +3,7 @@ import type { Reply } from '../actors/actor.ts';
 import type { Metrics } from '../base/telemetry.ts';
 import type { Raft } from './raft.ts';
 import type { ProposeAnswer, RaftRequest, ReadAnswer, TransferAnswer } from './raft-protocol.ts';
-import type { Shell } from './shell.ts';
+import type { RaftDriver } from './shell.ts';
 import type { RaftLimits } from './state.ts';
 import { entryBytes, type ReadResult } from './types.ts';
 
@@ -13,7 +13,7 @@ const OUTCOMES: readonly Outcome[] = ['accepted', 'no-leader', 'not-leader', 'to
 
 type Proposal = Extract<RaftRequest, { readonly type: 'propose' }>;
 
-interface Waiting extends Pick<Proposal, 'data' | 'isQuiet'> {
+interface QueuedProposal extends Pick<Proposal, 'data' | 'isQuiet'> {
   readonly reply: Reply<ProposeAnswer>;
 }
 
@@ -22,12 +22,12 @@ const CLIENT_SHARE = 0.75;
 const WAITING_MAX = 100_000;
 
 /** Rejects a proposal immediately, or queues it to be appended with the next write. */
-export class Proposing {
+export class PendingProposals {
   readonly #raft: Raft;
   readonly #limits: RaftLimits;
   readonly #metrics: Metrics;
   /** Counts against the same quota as uncommitted entries. */
-  #waiting: Waiting[] = [];
+  #waiting: QueuedProposal[] = [];
   #waitingBytes = 0;
 
   constructor(raft: Raft, limits: RaftLimits, metrics: Metrics) {
@@ -51,7 +51,7 @@ export class Proposing {
       this.#refuse(reply, leader === null ? 'no-leader' : 'not-leader', leader);
     else if (isTransferring) this.#refuse(reply, 'no-leader', null);
     else if (data.length > this.#limits.entryBytesMax) this.#refuse(reply, 'too-large', leader);
-    else if (!this.#hasRoom(proposal)) this.#refuse(reply, 'overloaded', leader);
+    else if (!this.#hasCapacity(proposal)) this.#refuse(reply, 'overloaded', leader);
     else {
       this.#waiting.push({ ...proposal, reply });
       this.#waitingBytes += entryBytes(proposal);
@@ -80,14 +80,14 @@ export class Proposing {
     for (const { reply } of this.#takeAll()) reply({ type: 'refused', code: 'no-leader', leader: null });
   }
 
-  #hasRoom(proposal: Proposal): boolean {
+  #hasCapacity(proposal: Proposal): boolean {
     const { uncommittedBytesMax } = this.#limits;
     const bytesMax = proposal.class === 'internal' ? uncommittedBytesMax : uncommittedBytesMax * CLIENT_SHARE;
     const bytes = this.#waitingBytes + this.#raft.state.uncommittedBytes + entryBytes(proposal);
     return bytes <= bytesMax && this.#waiting.length < WAITING_MAX;
   }
 
-  #takeAll(): readonly Waiting[] {
+  #takeAll(): readonly QueuedProposal[] {
     const waiting = this.#waiting;
     this.#waiting = [];
     this.#waitingBytes = 0;
@@ -110,17 +110,17 @@ interface Batch {
 /** Reads waiting for their read index. Each batch makes one request to the core. */
 export class PendingReads {
   readonly #raft: Raft;
-  readonly #patienceMs: number;
-  #gathering: Reply<ReadAnswer>[] = [];
+  readonly #timeoutMs: number;
+  #queued: Reply<ReadAnswer>[] = [];
   /** Reads deferred to the next tick that polls the followers anyway. */
-  #patient: Reply<ReadAnswer>[] = [];
+  #deferred: Reply<ReadAnswer>[] = [];
   readonly #batches = new Map<number, Batch>();
   #count = 0;
 
   /** A read that is still unanswered after `timeoutMs` is rejected. */
-  constructor(raft: Raft, patienceMs: number) {
+  constructor(raft: Raft, timeoutMs: number) {
     this.#raft = raft;
-    this.#patienceMs = patienceMs;
+    this.#timeoutMs = timeoutMs;
   }
 
   /** Rejects the read immediately if there is no leader or too many reads are pending. */
@@ -129,27 +129,27 @@ export class PendingReads {
     if (leader === null) this.#refuse([reply], 'no-leader');
     else if (this.#count >= READS_MAX) this.#refuse([reply], 'overloaded');
     else {
-      (isPatient ? this.#patient : this.#gathering).push(reply);
+      (isPatient ? this.#deferred : this.#queued).push(reply);
       this.#count += 1;
     }
   }
 
   beforeTick(nowMs: number): void {
-    if (this.#patient.length === 0 || (this.#raft.state.role === 'leader' && !this.#raft.isQuorumDue)) return;
-    this.#gathering.push(...this.#patient);
-    this.#patient = [];
+    if (this.#deferred.length === 0 || (this.#raft.state.role === 'leader' && !this.#raft.isQuorumDue)) return;
+    this.#queued.push(...this.#deferred);
+    this.#deferred = [];
     this.begin(nowMs);
   }
 
   /** Starts all queued reads as one batch. */
   begin(nowMs: number): void {
-    if (this.#gathering.length === 0) return;
-    const replies = this.#gathering;
-    this.#gathering = [];
+    if (this.#queued.length === 0) return;
+    const replies = this.#queued;
+    this.#queued = [];
     const result = this.#raft.read();
     if (result.type === 'asked') {
       const { id, isForwarded } = result;
-      this.#batches.set(id, { replies, untilMs: nowMs + this.#patienceMs, isForwarded });
+      this.#batches.set(id, { replies, untilMs: nowMs + this.#timeoutMs, isForwarded });
     } else {
       this.#count -= replies.length;
       this.#refuse(replies, result.code);
@@ -175,10 +175,10 @@ export class PendingReads {
   }
 
   end(): void {
-    this.#refuse([...this.#gathering, ...this.#patient], 'no-leader');
+    this.#refuse([...this.#queued, ...this.#deferred], 'no-leader');
     for (const id of [...this.#batches.keys()]) this.#refuse(this.#take(id), 'no-leader');
-    this.#gathering = [];
-    this.#patient = [];
+    this.#queued = [];
+    this.#deferred = [];
     this.#count = 0;
   }
 
@@ -197,24 +197,24 @@ export class PendingReads {
 const READS_MAX = 50_000;
 
 /** Callers waiting for a leadership transfer to finish. */
-export class TransferAsks {
-  readonly #shell: Shell;
+export class PendingTransfers {
+  readonly #driver: RaftDriver;
   #replies: Reply<TransferAnswer>[] = [];
   #untilMs = 0;
 
-  constructor(shell: Shell) {
-    this.#shell = shell;
+  constructor(driver: RaftDriver) {
+    this.#driver = driver;
   }
 
   /** All callers wait for the same transfer and share the first caller's deadline. */
   begin(to: string | null, untilMs: number, reply: Reply<TransferAnswer>): void {
-    const { raft, options } = this.#shell;
+    const { raft, options } = this.#driver;
     const isPending = raft.transfer(to);
     const { leader, role, transfer } = raft.state;
     if (!isPending) return reply({ type: 'transferred', leader: role === 'leader' ? null : leader });
     const target = transfer?.target ?? null;
     options.log.info('raft: transferring leadership', { to: target === null ? null : options.nameOf(target) });
-    if (this.#replies.length >= ASKS_MAX) return reply({ type: 'transferred', leader: null });
+    if (this.#replies.length >= TRANSFER_WAITERS_MAX) return reply({ type: 'transferred', leader: null });
     if (this.#replies.length === 0) this.#untilMs = untilMs;
     this.#replies.push(reply);
   }
@@ -222,7 +222,7 @@ export class TransferAsks {
   /** Replies once there is a new leader, the transfer was abandoned, or the deadline has passed. */
   settle(nowMs: number): void {
     if (this.#replies.length === 0) return;
-    const { state, isTransferring } = this.#shell.raft;
+    const { state, isTransferring } = this.#driver.raft;
     const isLeading = state.role === 'leader';
     const isPending = isLeading ? isTransferring : state.leader === null;
     if (!isPending || nowMs >= this.#untilMs) this.end(isLeading ? null : state.leader);
@@ -236,4 +236,4 @@ export class TransferAsks {
 }
 
 /** Further callers are told immediately that the transfer failed. */
-const ASKS_MAX = 16;
+const TRANSFER_WAITERS_MAX = 16;

@@ -8,8 +8,8 @@
 import { CodedError } from '../base/errors.ts';
 import type { Disk } from '../store/disk.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
-import { decodeConfiguration, encodeConfiguration, type PlacedConfiguration } from './configuration.ts';
-import { foreign } from './log-head.ts';
+import { decodeConfiguration, encodeConfiguration, type IndexedConfiguration } from './configuration.ts';
+import { foreignLogError } from './log-head.ts';
 
 export interface Vote {
   readonly term: number;
@@ -18,7 +18,7 @@ export interface Vote {
 
 export interface Ballot extends Vote {
   /** The log's configurations in index order, starting with the one in effect at its current or an earlier base. */
-  readonly configurations: readonly PlacedConfiguration[];
+  readonly configurations: readonly IndexedConfiguration[];
 }
 
 /** `replace` is atomic, and durable before `done(null)`. */
@@ -47,7 +47,7 @@ export function encodeBallot(cluster: number, { term, vote, configurations }: Ba
     .u16(name.length)
     .put(name)
     .u16(configurations.length);
-  for (const placed of configurations) putPlaced(writer, placed);
+  for (const placed of configurations) writeIndexedConfiguration(writer, placed);
   return writer.seal();
 }
 
@@ -55,11 +55,11 @@ export function encodeBallot(cluster: number, { term, vote, configurations }: Ba
 export function readBallot(cluster: number, bytes: Uint8Array | undefined): Ballot | null {
   const reader = bytes && ByteReader.unseal(bytes);
   if (reader === undefined || reader.u8() !== VERSION) return null;
-  if (reader.u32() !== cluster) throw foreign();
+  if (reader.u32() !== cluster) throw foreignLogError();
   const [term, hasVote, name] = [reader.u48(), reader.u8() === 1, reader.text(reader.u16())];
-  const configurations: PlacedConfiguration[] = [];
+  const configurations: IndexedConfiguration[] = [];
   for (let count = reader.u16(); count > 0; count -= 1) {
-    const placed = takePlaced(reader);
+    const placed = readIndexedConfiguration(reader);
     if (placed === undefined) return null;
     configurations.push(placed);
   }
@@ -67,12 +67,15 @@ export function readBallot(cluster: number, bytes: Uint8Array | undefined): Ball
 }
 
 /** `u48 index │ u16 length │ configuration` */
-export function putPlaced(writer: ByteWriter, { index, configuration }: PlacedConfiguration): ByteWriter {
+export function writeIndexedConfiguration(
+  writer: ByteWriter,
+  { index, configuration }: IndexedConfiguration,
+): ByteWriter {
   const content = encodeConfiguration(configuration);
   return writer.u48(index).u16(content.length).put(content);
 }
 
-export function takePlaced(reader: ByteReader): PlacedConfiguration | undefined {
+export function readIndexedConfiguration(reader: ByteReader): IndexedConfiguration | undefined {
   const index = reader.u48();
   const configuration = decodeConfiguration(reader.take(reader.u16()));
   return configuration && { configuration, index };

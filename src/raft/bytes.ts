@@ -72,8 +72,8 @@ export class ByteReader {
   static unseal(bytes: Uint8Array): ByteReader | undefined {
     const reader = new ByteReader(bytes);
     const end = bytes.length - 4;
-    const isSound = end > 0 && crc32(bytes.subarray(0, end)) === reader.#bytes.readUInt32BE(end);
-    return isSound ? new ByteReader(bytes.subarray(0, end)) : undefined;
+    const isIntact = end > 0 && crc32(bytes.subarray(0, end)) === reader.#bytes.readUInt32BE(end);
+    return isIntact ? new ByteReader(bytes.subarray(0, end)) : undefined;
   }
 
   /** True if exactly all bytes have been read. */

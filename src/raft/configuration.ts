@@ -6,14 +6,14 @@ import { byNode, serversOf } from './membership.ts';
 import type { Configuration, Entry, Learner } from './raft-protocol.ts';
 
 /** A configuration with the index of its log entry. */
-export interface PlacedConfiguration {
+export interface IndexedConfiguration {
   readonly configuration: Configuration;
   /** 0 if no configuration has been received yet; the configuration is then empty. */
   readonly index: number;
 }
 
 /** For a joining server with an empty log. It follows any leader and never campaigns. */
-export const NO_CONFIGURATION: PlacedConfiguration = {
+export const NO_CONFIGURATION: IndexedConfiguration = {
   configuration: { voters: [], outgoing: [], learners: [] },
   index: 0,
 };
@@ -23,19 +23,19 @@ export const NO_CONFIGURATION: PlacedConfiguration = {
  * its entry is appended, committed or not, and is reverted if that entry is truncated (thesis §4.1).
  */
 export class Configurations {
-  #placed: readonly PlacedConfiguration[];
+  #history: readonly IndexedConfiguration[];
   // Cached per configuration for the hot path.
-  #latest: PlacedConfiguration = NO_CONFIGURATION;
+  #latest: IndexedConfiguration = NO_CONFIGURATION;
   #voters: readonly string[] = [];
   #members: readonly string[] = [];
 
-  constructor(placed: readonly PlacedConfiguration[]) {
-    this.#placed = placed;
-    this.#update(placed);
+  constructor(indexed: readonly IndexedConfiguration[]) {
+    this.#history = indexed;
+    this.#update(indexed);
   }
 
   /** The configuration in effect. */
-  get latest(): PlacedConfiguration {
+  get latest(): IndexedConfiguration {
     return this.#latest;
   }
 
@@ -50,28 +50,28 @@ export class Configurations {
   }
 
   /** Returns the configuration in effect at `index`, which must not be compacted. */
-  at(index: number): PlacedConfiguration {
-    const found = this.#placed.findLast((placed) => placed.index <= index);
+  at(index: number): IndexedConfiguration {
+    const found = this.#history.findLast((indexed) => indexed.index <= index);
     assert(found !== undefined, `raft: the configuration at ${index} is compacted`);
     return found;
   }
 
   /** Records newly appended entries, which replace any from their first index on. */
   take(entries: readonly Entry[], baseIndex: number): void {
-    const placed = withEntries(this.#placed, entries);
-    if (placed !== this.#placed) this.#update(fromBase(placed, baseIndex));
+    const indexed = withEntries(this.#history, entries);
+    if (indexed !== this.#history) this.#update(fromBase(indexed, baseIndex));
   }
 
   /** Resets the history after a snapshot. */
-  restart(placed: PlacedConfiguration): void {
-    this.#update([placed]);
+  restart(indexed: IndexedConfiguration): void {
+    this.#update([indexed]);
   }
 
-  #update(placed: readonly PlacedConfiguration[]): void {
-    const latest = placed[placed.length - 1];
+  #update(indexed: readonly IndexedConfiguration[]): void {
+    const latest = indexed[indexed.length - 1];
     assert(latest !== undefined, 'raft: a log without a configuration');
     const { voters, outgoing } = latest.configuration;
-    this.#placed = placed;
+    this.#history = indexed;
     this.#latest = latest;
     this.#voters = [...new Set([...voters, ...outgoing])].sort();
     this.#members = serversOf(latest.configuration);
@@ -80,14 +80,14 @@ export class Configurations {
 
 /** Returns the configurations after `entries` extend or overwrite the log's tail; the same array if unchanged. */
 export function withEntries(
-  placed: readonly PlacedConfiguration[],
+  indexed: readonly IndexedConfiguration[],
   entries: readonly Entry[],
-): readonly PlacedConfiguration[] {
+): readonly IndexedConfiguration[] {
   const first = entries[0]?.index ?? Number.POSITIVE_INFINITY;
-  const isCut = placed.length > 1 && (placed[placed.length - 1] as PlacedConfiguration).index >= first;
-  if (!isCut && !entries.some(({ kind }) => kind === 'configuration')) return placed;
+  const isTruncated = indexed.length > 1 && (indexed[indexed.length - 1] as IndexedConfiguration).index >= first;
+  if (!isTruncated && !entries.some(({ kind }) => kind === 'configuration')) return indexed;
   // The first configuration belongs to the base, which is never overwritten.
-  const next = placed.filter(({ index }, position) => position === 0 || index < first);
+  const next = indexed.filter(({ index }, position) => position === 0 || index < first);
   for (const { kind, index, data } of entries) {
     if (kind !== 'configuration') continue;
     const configuration = decodeConfiguration(data);
@@ -101,9 +101,9 @@ export function withEntries(
 }
 
 /** Returns the configuration in effect at `baseIndex` and all later ones. */
-export function fromBase(placed: readonly PlacedConfiguration[], baseIndex: number): readonly PlacedConfiguration[] {
-  const inForce = placed.findLastIndex(({ index }) => index <= baseIndex);
-  return inForce > 0 ? placed.slice(inForce) : placed;
+export function fromBase(indexed: readonly IndexedConfiguration[], baseIndex: number): readonly IndexedConfiguration[] {
+  const effective = indexed.findLastIndex(({ index }) => index <= baseIndex);
+  return effective > 0 ? indexed.slice(effective) : indexed;
 }
 
 /**
@@ -121,10 +121,10 @@ export function encodeConfiguration({ voters, outgoing, learners }: Configuratio
     writer.u8(nodes.length);
     for (const node of [...nodes].sort()) putNode(node);
   };
-  const isPlain = outgoing.length === 0 && learners.length === 0;
-  writer.u8(isPlain ? VERSION_VOTERS : VERSION);
+  const isVotersOnly = outgoing.length === 0 && learners.length === 0;
+  writer.u8(isVotersOnly ? VERSION_VOTERS : VERSION);
   putNodes(voters);
-  if (isPlain) return writer.end();
+  if (isVotersOnly) return writer.end();
   putNodes(outgoing);
   writer.u8(learners.length);
   for (const { node, becomesVoter, replaces } of [...learners].sort(byNode)) {
@@ -147,9 +147,9 @@ export function decodeConfiguration(data: Uint8Array): Configuration | undefined
   const version = reader.u8();
   if (version !== VERSION_VOTERS && version !== VERSION) return undefined;
   const voters = takeAll(takeNode);
-  const isPlain = version === VERSION_VOTERS;
-  const outgoing = isPlain ? [] : takeAll(takeNode);
-  const learners = isPlain ? [] : takeAll(takeLearner);
+  const isVotersOnly = version === VERSION_VOTERS;
+  const outgoing = isVotersOnly ? [] : takeAll(takeNode);
+  const learners = isVotersOnly ? [] : takeAll(takeLearner);
   return reader.isAtEnd ? { voters, outgoing, learners } : undefined;
 }
 

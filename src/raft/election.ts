@@ -19,7 +19,7 @@ import type { Message, VoteAnswer, VoteRequest } from './types.ts';
 
 /** Starts a pre-vote. Returns false if this server may not campaign. */
 export function startElection(state: RaftState): boolean {
-  if (!canStand(state)) return false;
+  if (!canCampaign(state)) return false;
   campaign(state, 'pre-vote');
   return true;
 }
@@ -35,7 +35,7 @@ export function electionTimedOut(state: RaftState): void {
 
 /** The leader is handing over to this server, so the pre-vote is skipped (thesis §3.10). */
 export function startTransferElection(state: RaftState): void {
-  if (canStand(state) && !state.needsState) campaign(state, 'transfer');
+  if (canCampaign(state) && !state.needsState) campaign(state, 'transfer');
 }
 
 /**
@@ -74,7 +74,7 @@ export function handleVoteAnswer(state: RaftState, message: VoteAnswer): void {
   else becomeLeader(state);
 }
 
-function canStand(state: RaftState): boolean {
+function canCampaign(state: RaftState): boolean {
   if (state.role === 'leader' || !isOrWasVoter(state) || state.isWounded || state.isInstalling) return false;
   return state.log.unstable.snapshot === null;
 }

@@ -1,7 +1,7 @@
 /** The follower's side of replication: appends, heartbeats and snapshot installation (§5.3, §7). */
 import { strict as assert } from 'node:assert';
-import type { PlacedConfiguration } from './configuration.ts';
-import { hearOwnReach } from './heard-logs.ts';
+import type { IndexedConfiguration } from './configuration.ts';
+import { detectRollback } from './heard-logs.ts';
 import { NO_HINT } from './replication.ts';
 import type { RaftState } from './state.ts';
 import { type Append, type EntryId, type Heartbeat, type LogPoint, UNKNOWN_CHAIN } from './types.ts';
@@ -37,7 +37,7 @@ export function handleAppend(state: RaftState, message: Append): void {
 export function handleHeartbeat(state: RaftState, message: Heartbeat): void {
   // The leader never sends a commit index beyond what we acknowledged, so one beyond our log means that we lost
   // entries.
-  hearOwnReach(state, message.from, message.commit);
+  detectRollback(state, message.from, message.commit);
   if (!state.isWounded) state.log.commitTo(message.commit);
   if (state.isDiskHanging) return;
   const { id: from, term } = state;
@@ -49,7 +49,7 @@ export function handleHeartbeat(state: RaftState, message: Heartbeat): void {
  * Called once a snapshot has moved the state machine to `point`. Keeps the log if it contains that point, and otherwise
  * resets it there: a conflicting tail would cause an endless loop of snapshots.
  */
-export function restore(state: RaftState, point: LogPoint, configuration: PlacedConfiguration): void {
+export function restore(state: RaftState, point: LogPoint, configuration: IndexedConfiguration): void {
   assert(point.index > state.log.delivered, `raft: snapshot ${point.index} is older than what was handed on`);
   const { log } = state;
   if (log.matches(point)) {

@@ -8,10 +8,10 @@
  * index than before. A leader also learns from acknowledgements. The indexes are persisted at most every five seconds,
  * so a crash loses only the last few seconds.
  */
-import { setLast } from '../base/set-last.ts';
+import { lruSet } from '../base/set-last.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import type { RaftState } from './state.ts';
-import type { HeardLogs, Probe } from './types.ts';
+import type { PeerIndexes, Probe } from './types.ts';
 
 export function probeTo(state: RaftState, to: string): Probe {
   const { id: from, term, log, isWounded, peerIndexes, isIdle } = state;
@@ -22,20 +22,20 @@ export function probeTo(state: RaftState, to: string): Probe {
 }
 
 /** Ignores the probe's term: a server that was partitioned may have a later one, which must not depose the leader. */
-export function hearProbe(state: RaftState, { from, held, heard }: Probe): void {
-  hearOwnReach(state, from, heard);
+export function handleProbe(state: RaftState, { from, held, heard }: Probe): void {
+  detectRollback(state, from, heard);
   if (held > 0 && held < (state.peerIndexes.get(from) ?? 0)) state.send(probeTo(state, from));
-  else noteReach(state, from, held);
+  else recordPeerIndex(state, from, held);
 }
 
-export function noteReach(state: RaftState, peer: string, index: number): void {
+export function recordPeerIndex(state: RaftState, peer: string, index: number): void {
   if (index <= (state.peerIndexes.get(peer) ?? 0)) return;
-  setLast(state.peerIndexes, peer, index, SERVERS_MAX);
+  lruSet(state.peerIndexes, peer, index, SERVERS_MAX);
   state.hasNewPeerIndexes = true;
 }
 
 /** Durable, committed entries are never truncated, so an intact log reaches at least `heard`. */
-export function hearOwnReach(state: RaftState, from: string, heard: number): void {
+export function detectRollback(state: RaftState, from: string, heard: number): void {
   const last = state.log.lastIndex;
   if (state.isWounded || heard <= last) return;
   state.isWounded = true;
@@ -46,15 +46,15 @@ export function hearOwnReach(state: RaftState, from: string, heard: number): voi
 }
 
 /** Returns the indexes to persist with the next write, or null if they are unchanged or were persisted recently. */
-export function takeHeardLogs(state: RaftState): HeardLogs | null {
-  if (!state.hasNewPeerIndexes || state.ticksSincePeerIndexWrite < NOTE_TICKS) return null;
+export function takePeerIndexes(state: RaftState): PeerIndexes | null {
+  if (!state.hasNewPeerIndexes || state.ticksSincePeerIndexWrite < PERSIST_TICKS) return null;
   state.hasNewPeerIndexes = false;
   state.ticksSincePeerIndexWrite = 0;
   return new Map(state.peerIndexes);
 }
 
 /** `u8 version │ u16 count │ (u16 length │ nodeId │ u48 index)… │ u32 CRC32` */
-export function encodeHeardLogs(heard: HeardLogs): Buffer {
+export function encodePeerIndexes(heard: PeerIndexes): Buffer {
   const writer = new ByteWriter().u8(VERSION).u16(heard.size);
   for (const [node, index] of heard) {
     const name = Buffer.from(node, 'utf8');
@@ -64,7 +64,7 @@ export function encodeHeardLogs(heard: HeardLogs): Buffer {
 }
 
 /** Returns an empty map if the row is missing or corrupt; the other servers have their own. */
-export function readHeardLogs(bytes: Uint8Array | undefined): HeardLogs {
+export function readPeerIndexes(bytes: Uint8Array | undefined): PeerIndexes {
   const heard = new Map<string, number>();
   const reader = bytes && ByteReader.unseal(bytes);
   if (reader?.u8() !== VERSION) return heard;
@@ -72,8 +72,8 @@ export function readHeardLogs(bytes: Uint8Array | undefined): HeardLogs {
   return heard;
 }
 
-export const HEARD_LOGS_KEY = 'heard-logs';
+export const PEER_INDEXES_KEY = 'heard-logs';
 const VERSION = 1;
-const NOTE_TICKS = 50;
+const PERSIST_TICKS = 50;
 /** Far above any real cluster size. The oldest peers are evicted first. */
 const SERVERS_MAX = 100;

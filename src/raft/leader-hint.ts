@@ -12,7 +12,7 @@ export class LeaderHint {
   readonly #silentMs: number;
   readonly #after: (delayMs: number) => Timer;
   #heardMs = Number.NEGATIVE_INFINITY;
-  #held: Timer | null = null;
+  #delayed: Timer | null = null;
 
   /** `after` redelivers the hint after a delay. */
   constructor(heartbeatMs: number, clock: Clock, after: (delayMs: number) => Timer) {
@@ -24,20 +24,20 @@ export class LeaderHint {
   /** Call on every message from the leader. */
   heard(): void {
     this.#heardMs = this.#clock.monotonic();
-    this.#drop();
+    this.#cancel();
   }
 
   /** Returns true if the hint applies now; otherwise schedules its redelivery. */
   take(): boolean {
-    this.#drop();
+    this.#cancel();
     const leftMs = this.#heardMs + this.#silentMs - this.#clock.monotonic();
     if (leftMs <= 0) return true;
-    this.#held = this.#after(leftMs);
+    this.#delayed = this.#after(leftMs);
     return false;
   }
 
-  #drop(): void {
-    this.#held?.cancel();
-    this.#held = null;
+  #cancel(): void {
+    this.#delayed?.cancel();
+    this.#delayed = null;
   }
 }

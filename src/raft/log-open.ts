@@ -3,8 +3,16 @@ import type { Journal } from '../store/journal.ts';
 import type { Write } from '../store/storage.ts';
 import { type Ballot, type BallotFile, encodeBallot, newerVote, readBallot } from './ballot.ts';
 import { encodeConfiguration, jointVoteResult } from './configuration.ts';
-import { decodeNote, EMPTY_HEAD, encodeHead, HEAD_KEY, type LogHead, NOTE_KEY, readHead } from './log-head.ts';
-import { judge, LogReader, lost, type Verdict } from './log-opening.ts';
+import {
+  decodeInstallMarker,
+  EMPTY_HEAD,
+  encodeHead,
+  HEAD_KEY,
+  INSTALL_MARKER_KEY,
+  type LogHead,
+  readHead,
+} from './log-head.ts';
+import { assessLog, type LogAssessment, LogVerifier, unrecoverableLogError } from './log-opening.ts';
 import { BlockEncoder, chainEntry, clusterHash } from './log-record.ts';
 import { durable, type LogContent, LogStore } from './log-store.ts';
 import { votesAlone } from './membership.ts';
@@ -56,7 +64,7 @@ export async function bootstrapLog(
 }
 
 /** Replaces another cluster's log with an empty one that starts at the given state and has one voter. */
-export async function beginLogAnew(
+export async function resetLogToState(
   journal: Journal,
   ballot: BallotFile,
   clusterUuid: string,
@@ -99,14 +107,16 @@ export async function openLogStore(options: LogStoreOptions): Promise<LogStore> 
   const isFresh = isUntouched(journal, ballotBytes, state);
   const head = isFresh ? EMPTY_HEAD : readHead(encoder.cluster, journal.get(HEAD_KEY));
   if (ballot === null && (head === null || lostEnd !== null)) {
-    throw lost(`${lostEnd ?? 'its head is lost'}, and the ballot file cannot be read: its vote may be lost`);
+    throw unrecoverableLogError(
+      `${lostEnd ?? 'its head is lost'}, and the ballot file cannot be read: its vote may be lost`,
+    );
   }
-  const reader = new LogReader(encoder.cluster, head, state, options.cacheBytesMax ?? CACHE_BYTES_MAX);
+  const reader = new LogVerifier(encoder.cluster, head, state, options.cacheBytesMax ?? CACHE_BYTES_MAX);
   for (const key of journal.keys(RECORD_PREFIX)) reader.take(key, journal.get(key) ?? NOTHING);
   reader.finish();
-  const noteBytes = journal.get(NOTE_KEY);
-  const note = noteBytes === undefined ? undefined : decodeNote(noteBytes);
-  const verdict = judge(reader, { state, note, lostEnd, configurations: ballot?.configurations ?? null });
+  const markerBytes = journal.get(INSTALL_MARKER_KEY);
+  const note = markerBytes === undefined ? undefined : decodeInstallMarker(markerBytes);
+  const verdict = assessLog(reader, { state, note, lostEnd, configurations: ballot?.configurations ?? null });
   const content = contentAfter(reader, verdict, ballot, state);
   const gone = verdict.reset === null ? [] : reader.records.map(({ first }) => recordKey(first));
   const deletes = [...gone, ...reader.unverified].map((key): Write => ({ type: 'delete', key }));
@@ -139,15 +149,15 @@ export async function findStateSource(options: {
   const { journal, node } = options;
   const cluster = clusterHash(options.clusterUuid);
   const head = readHead(cluster, journal.get(HEAD_KEY));
-  const isWhole = head !== null && head.wound === null && journal.damage.length === 0;
-  if (isWhole && head.base.index === 0) return 'log';
+  const isIntact = head !== null && head.wound === null && journal.damage.length === 0;
+  if (isIntact && head.base.index === 0) return 'log';
   const ballot = readBallot(cluster, await options.ballot.read());
   const newest = ballot?.configurations.at(-1) ?? head?.configuration;
   if (newest === undefined) return 'nobody';
   const { configuration } = newest;
   // The log was already reset to empty and is waiting for its peers.
   if (configuration.voters.length === 0) return 'peers';
-  const hasPeers = isWhole
+  const hasPeers = isIntact
     ? !votesAlone(configuration, node)
     : jointVoteResult(configuration, (voter) => voter !== node) === 'won';
   return hasPeers ? 'peers' : 'nobody';
@@ -159,13 +169,18 @@ function isUntouched(journal: Journal, ballot: Uint8Array | undefined, state: Sn
   return state.index === 0 && journal.keys(RECORD_PREFIX).length === 0;
 }
 
-function contentAfter(reader: LogReader, verdict: Verdict, ballot: Ballot | null, state: SnapshotMeta): LogContent {
+function contentAfter(
+  reader: LogVerifier,
+  verdict: LogAssessment,
+  ballot: Ballot | null,
+  state: SnapshotMeta,
+): LogContent {
   const { wound, reset } = verdict;
   const { head, records, entries, configurations } = reader;
   const newest = ballot === null ? head : newerVote(head, ballot);
   const isSame = newest.term === head.term && newest.vote === head.vote;
   const found: LogHead = isSame ? head : { ...head, term: newest.term, vote: newest.vote };
-  if (reset !== null) return startedAt(found, reset, reader, wound);
+  if (reset !== null) return contentAfterReset(found, reset, reader, wound);
   if (wound === null) return { head: found, records, entries, configurations };
   const durable = entries.at(entries.lastIndex);
   // The surviving entries may predate a conflict that overwrote them. Only what the state has applied is known to be
@@ -173,10 +188,10 @@ function contentAfter(reader: LogReader, verdict: Verdict, ballot: Ballot | null
   return { head: { ...found, commit: state.index, durable, wound }, records, entries, configurations };
 }
 
-function startedAt(
+function contentAfterReset(
   found: LogHead,
   { point, configuration }: LogReset,
-  { entries }: LogReader,
+  { entries }: LogVerifier,
   wound: string | null,
 ): LogContent {
   const isNewTerm = point.term > found.term;

@@ -4,21 +4,21 @@
  * never acknowledged and are dropped. `assessLog` decides where the log continues.
  */
 import { CodedError } from '../base/errors.ts';
-import { type PlacedConfiguration, withEntries } from './configuration.ts';
+import { type IndexedConfiguration, withEntries } from './configuration.ts';
 import { EMPTY_HEAD, type LogHead } from './log-head.ts';
 import { decodeBlock, type EntryBlock } from './log-record.ts';
 import type { SnapshotMeta } from './raft-protocol.ts';
-import { type LogRecordPlace, RECORD_PREFIX, StableEntries } from './stable-entries.ts';
+import { type LogRecordInfo, RECORD_PREFIX, StableEntries } from './stable-entries.ts';
 import { type LogReset, UNKNOWN_CHAIN } from './types.ts';
 
 /** Feed it the records in key order. */
-export class LogReader {
+export class LogVerifier {
   readonly head: LogHead;
   /** The verified records, in index order. */
-  readonly records: LogRecordPlace[] = [];
+  readonly records: LogRecordInfo[] = [];
   /** The verified entries. */
   readonly entries: StableEntries;
-  configurations: readonly PlacedConfiguration[];
+  configurations: readonly IndexedConfiguration[];
   /** Keys of the records that are not part of the verified log. */
   readonly unverified: string[] = [];
   /** The first problem found below the durable point, or null. */
@@ -43,9 +43,9 @@ export class LogReader {
   take(key: string, value: Uint8Array): void {
     const first = Number(key.slice(RECORD_PREFIX.length));
     const block = decodeBlock(this.#cluster, value);
-    if (block !== undefined) this.#look(block);
+    if (block !== undefined) this.#findStateChain(block);
     if (this.fault === null && first > this.head.base.index && first <= this.head.durable.index) {
-      this.fault = this.#faultOf(first, block, value.length);
+      this.fault = this.#problemOf(first, block, value.length);
       if (this.fault === null && block !== undefined) {
         this.#accept(first, block);
         return;
@@ -69,7 +69,7 @@ export class LogReader {
     }
   }
 
-  #faultOf(first: number, block: EntryBlock | undefined, length: number): string | null {
+  #problemOf(first: number, block: EntryBlock | undefined, length: number): string | null {
     const { lastIndex } = this.entries;
     if (first > lastIndex + 1) return `entry ${lastIndex + 1} is missing`;
     if (block === undefined || block.end !== length) return `entry ${first}: its record is broken`;
@@ -89,23 +89,23 @@ export class LogReader {
   }
 
   /** The same index and term imply the same entry (§5.3), so any intact record can supply the state's chain hash. */
-  #look({ entries }: EntryBlock): void {
+  #findStateChain({ entries }: EntryBlock): void {
     const { index, term } = this.#state;
     const entry = entries[index - (entries[0]?.index ?? 0)];
     if (entry?.term === term) this.stateChain = entry.chain;
   }
 }
 
-export interface Evidence {
+export interface LogEvidence {
   readonly state: SnapshotMeta;
   readonly note: LogReset | undefined;
   /** Describes a loss at the end of the journal, which makes its rows out of date; null if there is none. */
   readonly lostEnd: string | null;
   /** From the ballot file; null if it is unreadable. */
-  readonly configurations: readonly PlacedConfiguration[] | null;
+  readonly configurations: readonly IndexedConfiguration[] | null;
 }
 
-export interface Verdict {
+export interface LogAssessment {
   /** Describes the acknowledged entries that are missing; null if there are none. */
   readonly wound: string | null;
   /** Where to reset the log; null to keep the verified entries. */
@@ -117,43 +117,43 @@ export interface Verdict {
  * entries. A damaged log keeps its verified entries if they include the state's last entry, and is otherwise reset to
  * that entry.
  */
-export function judge(reader: LogReader, { state, note, lostEnd, configurations }: Evidence): Verdict {
+export function assessLog(reader: LogVerifier, { state, note, lostEnd, configurations }: LogEvidence): LogAssessment {
   const { base, durable } = reader.head;
   const fault = reader.fault ?? lostEnd;
   const isAnnounced = note?.point.index === state.index && note.point.term === state.term;
   const isOnLog = reader.entries.has(state.index) && reader.entries.term(state.index) === state.term;
-  const isProven = isOnLog && !reader.isHeadLost;
+  const isVerified = isOnLog && !reader.isHeadLost;
   // If the state is behind the log's base, it needs a snapshot but the log is fine.
   if (fault === null && (isOnLog || state.index < base.index)) return { wound: null, reset: null };
   // The state contains everything that was acknowledged.
   const isAhead = state.index >= base.index && (fault === null || (lostEnd === null && state.index > durable.index));
   if (note !== undefined && isAnnounced && isAhead && !reader.isHeadLost) return { wound: null, reset: note };
-  const found = fault ?? misfit(reader, state);
-  if (isProven) {
+  const found = fault ?? mismatchText(reader, state);
+  if (isVerified) {
     return {
-      wound: woundText(found, `entries ${base.index + 1} to ${reader.entries.lastIndex} are kept`),
+      wound: lossText(found, `entries ${base.index + 1} to ${reader.entries.lastIndex} are kept`),
       reset: null,
     };
   }
-  const wound = woundText(found, `it starts anew after entry ${state.index}, where the state stands`);
+  const wound = lossText(found, `it starts anew after entry ${state.index}, where the state stands`);
   if (state.index === 0) return { wound, reset: START };
   if (note !== undefined && isAnnounced) return { wound, reset: note };
-  if (configurations === null) throw lost(`${found}, and the ballot file cannot be read`);
+  if (configurations === null) throw unrecoverableLogError(`${found}, and the ballot file cannot be read`);
   const point = { ...state, chain: reader.stateChain ?? UNKNOWN_CHAIN };
   const configuration = configurations.findLast(({ index }) => index <= state.index) ?? reader.head.configuration;
   return { wound, reset: { point, configuration } };
 }
 
-function misfit({ entries }: LogReader, state: SnapshotMeta): string {
+function mismatchText({ entries }: LogVerifier, state: SnapshotMeta): string {
   return `the state has applied entry ${state.index} of term ${state.term}, the log ends at ${entries.lastIndex}`;
 }
 
-function woundText(found: string, kept: string): string {
+function lossText(found: string, kept: string): string {
   return `raft log: ${found}, although it was acknowledged; ${kept}`;
 }
 
 /** The error for a log that cannot be recovered. */
-export function lost(what: string): CodedError {
+export function unrecoverableLogError(what: string): CodedError {
   const advice = 'this server must not vote: replace it (carillon cluster replace), or restore its data directory';
   return new CodedError('directory-unusable', `raft log: ${what}; ${advice}`);
 }

@@ -114,7 +114,7 @@ function decodeEntries(buffer: Buffer, bodyEnd: number): LogEntry[] | undefined 
 /** Caches the last few blocks it encoded or decoded, so that disk writes and messages share one encoding. */
 export class BlockEncoder {
   readonly cluster: number;
-  readonly #blocks: RememberedBlock[] = [];
+  readonly #blocks: CachedBlock[] = [];
 
   constructor(cluster: number) {
     this.cluster = cluster;
@@ -133,7 +133,7 @@ export class BlockEncoder {
     );
     if (found !== undefined) return found.bytes;
     const bytes = encodeBlock(this.cluster, chainBefore, entries);
-    this.#remember(chainBefore, entries, bytes);
+    this.#cache(chainBefore, entries, bytes);
     return bytes;
   }
 
@@ -141,19 +141,19 @@ export class BlockEncoder {
   decode(bytes: Buffer): EntryBlock | undefined {
     const block = decodeBlock(this.cluster, bytes);
     if (block?.end !== bytes.length) return undefined;
-    this.#remember(block.chainBefore, block.entries, bytes);
+    this.#cache(block.chainBefore, block.entries, bytes);
     return block;
   }
 
-  #remember(chainBefore: number, entries: readonly LogEntry[], bytes: Buffer): void {
+  #cache(chainBefore: number, entries: readonly LogEntry[], bytes: Buffer): void {
     const { index: first } = entries[0] as LogEntry;
     const { index: last, chain } = entries[entries.length - 1] as LogEntry;
     this.#blocks.push({ chainBefore, first, last, chain, bytes });
-    if (this.#blocks.length > REMEMBERED_BLOCKS) this.#blocks.shift();
+    if (this.#blocks.length > CACHED_BLOCKS) this.#blocks.shift();
   }
 }
 
-interface RememberedBlock {
+interface CachedBlock {
   readonly chainBefore: number;
   readonly first: number;
   readonly last: number;
@@ -165,4 +165,4 @@ interface RememberedBlock {
 const VERSION = 1;
 const HEADER = 39;
 const ENTRY_HEADER = 11;
-const REMEMBERED_BLOCKS = 4;
+const CACHED_BLOCKS = 4;

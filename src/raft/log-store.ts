@@ -13,20 +13,20 @@ import { CodedError } from '../base/errors.ts';
 import type { Journal } from '../store/journal.ts';
 import type { Write } from '../store/storage.ts';
 import { type BallotFile, encodeBallot } from './ballot.ts';
-import { fromBase, type PlacedConfiguration, withEntries } from './configuration.ts';
-import { encodeHeardLogs, HEARD_LOGS_KEY, readHeardLogs } from './heard-logs.ts';
+import { fromBase, type IndexedConfiguration, withEntries } from './configuration.ts';
+import { encodePeerIndexes, PEER_INDEXES_KEY, readPeerIndexes } from './heard-logs.ts';
 import { limitBytes } from './log.ts';
-import { encodeHead, encodeNote, HEAD_KEY, type LogHead, NOTE_KEY } from './log-head.ts';
+import { encodeHead, encodeInstallMarker, HEAD_KEY, INSTALL_MARKER_KEY, type LogHead } from './log-head.ts';
 import { type BlockEncoder, decodeBlock } from './log-record.ts';
-import { type LogRecordPlace, LogRecords, recordKey, type StableEntries } from './stable-entries.ts';
-import type { AppendWork, HardState, HeardLogs, LogEntry, LogPoint, LogReset, StableLog } from './types.ts';
+import { type LogRecordInfo, LogRecords, recordKey, type StableEntries } from './stable-entries.ts';
+import type { AppendWork, HardState, LogEntry, LogPoint, LogReset, PeerIndexes, StableLog } from './types.ts';
 
 /** The log's content after opening and any repair. */
 export interface LogContent {
   readonly head: LogHead;
-  readonly records: readonly LogRecordPlace[];
+  readonly records: readonly LogRecordInfo[];
   readonly entries: StableEntries;
-  readonly configurations: readonly PlacedConfiguration[];
+  readonly configurations: readonly IndexedConfiguration[];
 }
 
 interface LogWrite {
@@ -49,10 +49,10 @@ export class LogStore implements StableLog {
   // As of the last requested write.
   readonly #records: LogRecords;
   #head: LogHead;
-  #nextConfigurations: readonly PlacedConfiguration[];
+  #nextConfigurations: readonly IndexedConfiguration[];
   // As of the last durable write.
   readonly #entries: StableEntries;
-  #configurations: readonly PlacedConfiguration[];
+  #configurations: readonly IndexedConfiguration[];
   #isWounded: boolean;
 
   /** Use `openLogStore`. */
@@ -85,8 +85,8 @@ export class LogStore implements StableLog {
   }
 
   /** The persisted peer indexes, for rollback detection. */
-  get peerIndexes(): HeardLogs {
-    return readHeardLogs(this.#journal.get(HEARD_LOGS_KEY));
+  get peerIndexes(): PeerIndexes {
+    return readPeerIndexes(this.#journal.get(PEER_INDEXES_KEY));
   }
 
   /** A readable description of the loss and the repair; null if the log is intact. */
@@ -98,7 +98,7 @@ export class LogStore implements StableLog {
     return this.#entries.base;
   }
 
-  get configurations(): readonly PlacedConfiguration[] {
+  get configurations(): readonly IndexedConfiguration[] {
     return this.#configurations;
   }
 
@@ -128,9 +128,9 @@ export class LogStore implements StableLog {
   ): void {
     const { term, vote } = this.#head;
     const configurationsBefore = this.#nextConfigurations;
-    const batch: Write[] = reset === null ? [] : this.#startAnew(reset);
+    const batch: Write[] = reset === null ? [] : this.#reset(reset);
     if (peerIndexes !== undefined)
-      batch.push({ type: 'put', key: HEARD_LOGS_KEY, value: encodeHeardLogs(peerIndexes) });
+      batch.push({ type: 'put', key: PEER_INDEXES_KEY, value: encodePeerIndexes(peerIndexes) });
     const last = entries[entries.length - 1];
     if (last !== undefined) {
       const first = (entries[0] as LogEntry).index;
@@ -143,13 +143,14 @@ export class LogStore implements StableLog {
     }
     this.#head = { ...this.#head, ...hardState };
     const configurations = this.#nextConfigurations;
-    const isBallot = term !== this.#head.term || vote !== this.#head.vote || configurations !== configurationsBefore;
+    const isBallotChanged =
+      term !== this.#head.term || vote !== this.#head.vote || configurations !== configurationsBefore;
     const show = (): void => {
       if (reset !== null) this.#entries.restart(reset.point);
       this.#entries.put(entries);
       this.#configurations = configurations;
     };
-    this.#write(batch, done, show, isBallot);
+    this.#write(batch, done, show, isBallotChanged);
   }
 
   /** Reads up to `bytesMax` from the record holding `low`: at least one entry, or none if `low` is compacted. */
@@ -204,8 +205,12 @@ export class LogStore implements StableLog {
    * Writes the install marker, which must be durable before a snapshot replaces the state. After a restart it explains
    * why the state is ahead of the log, and supplies the chain hash and configuration.
    */
-  writeInstallMarker(point: LogPoint, configuration: PlacedConfiguration, done: (error: Error | null) => void): void {
-    this.#write([{ type: 'put', key: NOTE_KEY, value: encodeNote({ point, configuration }) }], done, () => {});
+  writeInstallMarker(point: LogPoint, configuration: IndexedConfiguration, done: (error: Error | null) => void): void {
+    this.#write(
+      [{ type: 'put', key: INSTALL_MARKER_KEY, value: encodeInstallMarker({ point, configuration }) }],
+      done,
+      () => {},
+    );
   }
 
   /** Marks the log as rolled back. Takes effect immediately and survives restarts until `heal`. */
@@ -224,18 +229,18 @@ export class LogStore implements StableLog {
   }
 
   /** Every batch includes the head, so the newest readable batch proves how far the log reached. */
-  #write(batch: Write[], done: (error: Error | null) => void, show: () => void, isBallot = false): void {
+  #write(batch: Write[], done: (error: Error | null) => void, show: () => void, isBallotChanged = false): void {
     const { cluster } = this.encoder;
     batch.push({ type: 'put', key: HEAD_KEY, value: encodeHead(cluster, this.#head) });
     const { term, vote } = this.#head;
     const configurations = this.#nextConfigurations;
-    const ballot = isBallot ? encodeBallot(cluster, { term, vote, configurations }) : null;
+    const ballot = isBallotChanged ? encodeBallot(cluster, { term, vote, configurations }) : null;
     this.#writes.push({ batch, ballot, done, show });
-    if (this.#writes.length === 1) this.#beginNext();
+    if (this.#writes.length === 1) this.#writeNext();
   }
 
   /** Writes run one at a time to stay in order, since one that changes the ballot file may take longer. */
-  #beginNext(): void {
+  #writeNext(): void {
     const write = this.#writes[0];
     if (write === undefined) return;
     const { batch, ballot } = write;
@@ -259,14 +264,14 @@ export class LogStore implements StableLog {
     else this.#failure = storageFailed(error);
     done(this.#failure);
     this.#writes.shift();
-    this.#beginNext();
+    this.#writeNext();
   }
 
-  #startAnew({ point, configuration }: LogReset): Write[] {
+  #reset({ point, configuration }: LogReset): Write[] {
     // A reset to the current base only fills in its unknown chain hash.
-    const inForce = point.index === this.#head.base.index ? this.#head.configuration : configuration;
-    this.#nextConfigurations = [inForce];
-    this.#head = { ...this.#head, base: point, durable: point, configuration: inForce };
+    const effective = point.index === this.#head.base.index ? this.#head.configuration : configuration;
+    this.#nextConfigurations = [effective];
+    this.#head = { ...this.#head, base: point, durable: point, configuration: effective };
     return this.#records.dropAll();
   }
 }

@@ -1,5 +1,5 @@
 import { strict as assert } from 'node:assert';
-import { Configurations, type PlacedConfiguration } from './configuration.ts';
+import { Configurations, type IndexedConfiguration } from './configuration.ts';
 import { type EntryId, entryBytes, type LogEntry, type LogPoint, type StableLog } from './types.ts';
 
 /**
@@ -145,7 +145,7 @@ export class RaftLog {
   }
 
   /** Resets the log to `point` after a snapshot, discarding its entries. */
-  restore(point: LogPoint, configuration: PlacedConfiguration): void {
+  restore(point: LogPoint, configuration: IndexedConfiguration): void {
     assert(point.index >= this.committed);
     this.unstable.restore(point);
     this.configurations.restart(configuration);

@@ -7,14 +7,14 @@
  */
 import type { Actor, ActorContext, Reply } from '../actors/actor.ts';
 import { CodedError, unreachable } from '../base/errors.ts';
-import { Announcements, statusOf } from './announcements.ts';
-import { PendingReads, Proposing, TransferAsks } from './asks.ts';
+import { StatusReporter, statusOf } from './announcements.ts';
+import { PendingProposals, PendingReads, PendingTransfers } from './asks.ts';
 import { Compaction } from './compaction.ts';
 import { LeaderHint } from './leader-hint.ts';
-import { PeerWire } from './peer-wire.ts';
+import { PeerChannel } from './peer-wire.ts';
 import { Inflights } from './progress.ts';
 import type { ConfigurationChange, RaftAnswer } from './raft-protocol.ts';
-import { type RaftActorOptions, type RaftMessage, Shell } from './shell.ts';
+import { type RaftActorOptions, RaftDriver, type RaftMessage } from './shell.ts';
 import { Snapshots } from './snapshots.ts';
 import { TickTimer } from './tick-timer.ts';
 import {
@@ -33,18 +33,18 @@ export function createRaftActor(
   return (context) => new RaftActor(options, context);
 }
 
-class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
+class RaftActor extends RaftDriver implements Actor<RaftMessage, RaftAnswer> {
   /** The minimum election timeout. */
   readonly #electionMs: number;
-  readonly #wire = new PeerWire(this);
+  readonly #peers = new PeerChannel(this);
   readonly #ticks: TickTimer;
   readonly #leaderHint: LeaderHint;
-  readonly #proposals: Proposing;
+  readonly #proposals: PendingProposals;
   readonly #reads: PendingReads;
   readonly #snapshots: Snapshots;
   readonly #compaction: Compaction;
-  readonly #announcements: Announcements;
-  readonly #transferAsks = new TransferAsks(this);
+  readonly #statusReporter: StatusReporter;
+  readonly #transfers = new PendingTransfers(this);
   /** Delivered but unapplied entries. Bounded, so that a slow state machine causes backpressure. */
   readonly #unapplied = new Inflights(UNAPPLIED_ENTRIES_MAX, UNAPPLIED_BYTES_MAX);
   /** Age in ticks of the write in flight, or null if there is none. */
@@ -55,11 +55,11 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
     const { limits, raft } = this;
     const { clock } = context;
     this.#electionMs = limits.electionTicks * TICK_MS;
-    this.#proposals = new Proposing(raft, limits, options.metrics);
+    this.#proposals = new PendingProposals(raft, limits, options.metrics);
     this.#reads = new PendingReads(raft, this.#electionMs);
     this.#snapshots = new Snapshots(this, (reset) => this.#installed(reset));
     this.#compaction = new Compaction(this, this.#snapshots);
-    this.#announcements = new Announcements(this, (role) => {
+    this.#statusReporter = new StatusReporter(this, (role) => {
       if (role !== 'leader') this.#snapshots.stopSending();
     });
     this.#ticks = new TickTimer(TICK_MS, clock, (delayMs) => context.after(delayMs, { type: 'tick' }));
@@ -79,7 +79,7 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
         if (this.#proposals.take(message, reply)) this.scheduleFlush();
         return;
       case 'frame':
-        return this.#takeFrame(message.from, message.channel, message.body);
+        return this.#handleFrame(message.from, message.channel, message.body);
       case 'applied':
         return this.#applied(message.index);
       case 'stored':
@@ -87,15 +87,15 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
       case 'status':
         return reply(statusOf(this.raft.state));
       case 'attended':
-        return this.#wire.attend(message.isAttended);
+        return this.#peers.attend(message.isAttended);
       case 'unreachable':
-        return this.#hearUnreachable(message.node);
+        return this.#handleUnreachable(message.node);
       case 'transfer':
         return this.#transfer(message.to ?? null, reply);
       case 'configure':
         return this.#configure(message.change, reply);
       case 'read':
-        this.#wire.recordClientActivity();
+        this.#peers.recordClientActivity();
         this.#reads.add(reply, message.isPatient);
         this.scheduleFlush();
         return;
@@ -115,17 +115,17 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
     this.#snapshots.close();
     this.#reads.end();
     this.#proposals.end();
-    this.#transferAsks.end(null);
+    this.#transfers.end(null);
   }
 
   /** Appends queued proposals first, so that they are replicated to the new leader. */
   #transfer(to: string | null, reply: Reply<RaftAnswer>): void {
     this.#proposals.append();
-    this.#transferAsks.begin(to, this.context.clock.monotonic() + this.#electionMs, reply);
+    this.#transfers.begin(to, this.context.clock.monotonic() + this.#electionMs, reply);
     this.scheduleFlush();
   }
 
-  #hearUnreachable(node: string): void {
+  #handleUnreachable(node: string): void {
     const { role, leader } = this.raft.state;
     if (role === 'follower' && node === leader && !this.#leaderHint.take()) return;
     this.raft.unreachable(node);
@@ -139,17 +139,17 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
   }
 
   /** Accepts non-members too: the sender may be in a configuration that this server has not yet received. */
-  #takeFrame(from: string, channel: 'raft' | 'bulk', body: Uint8Array): void {
+  #handleFrame(from: string, channel: 'raft' | 'bulk', body: Uint8Array): void {
     const { state } = this.raft;
     if (from === state.id) return;
     this.scheduleFlush();
     if (channel === 'raft') {
-      const message = this.#wire.read(from, body);
+      const message = this.#peers.read(from, body);
       if (message === undefined) return;
       this.raft.step(message);
       if (from !== state.leader) return;
       this.#leaderHint.heard();
-      if (this.#ticks.takeWithHeartbeat()) this.#pass(1);
+      if (this.#ticks.takeWithHeartbeat()) this.#advanceTicks(1);
     } else {
       this.#snapshots.takeFrame(from, body);
     }
@@ -167,11 +167,11 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
   #tick(): void {
     const ticks = this.#ticks.take();
     if (ticks === 0) return;
-    this.#pass(ticks);
+    this.#advanceTicks(ticks);
     this.#flush();
   }
 
-  #pass(ticks: number): void {
+  #advanceTicks(ticks: number): void {
     const nowMs = this.context.clock.monotonic();
     if (this.#writingTicks !== null) this.#writingTicks += ticks;
     if (Math.max(this.#writingTicks ?? 0, this.raft.state.snapshotStalledTicks) > WRITE_TICKS_MAX)
@@ -182,7 +182,7 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
       this.#snapshots.tick();
     }
     this.#reads.tick(nowMs);
-    this.#wire.tick(ticks);
+    this.#peers.tick(ticks);
   }
 
   #flush(): void {
@@ -202,22 +202,22 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
         committedBytes: UNAPPLIED_BYTES_MAX - this.#unapplied.bytes,
         committedEntries: UNAPPLIED_ENTRIES_MAX - (log.delivered - log.applied),
       });
-      for (const message of ready.messages) this.#wire.send(message);
+      for (const message of ready.messages) this.#peers.send(message);
       for (const work of ready.reads) this.#read(work);
       for (const peer of ready.snapshots) this.#snapshots.sendTo(peer);
       for (const result of ready.readResults) this.#reads.answer(result);
-      if (ready.rollback !== null) this.#wound(ready.rollback);
-      if (ready.hasHealed) this.#heal();
-      if (ready.committed.length > 0) this.#handOn(ready.committed);
+      if (ready.rollback !== null) this.#markRolledBack(ready.rollback);
+      if (ready.hasHealed) this.#markRecovered();
+      if (ready.committed.length > 0) this.#deliverCommitted(ready.committed);
       if (ready.append !== null) this.#append(ready.append);
       isDone = ready.append === null && ready.committed.length === 0;
     }
-    this.#transferAsks.settle(this.context.clock.monotonic());
-    this.#announcements.announce();
+    this.#transfers.settle(this.context.clock.monotonic());
+    this.#statusReporter.announce();
   }
 
   #append(work: AppendWork): void {
-    if (work.hardState === null) return this.#deliver(work.answers);
+    if (work.hardState === null) return this.#sendResponses(work.answers);
     const { logStore, metrics } = this.options;
     const { clock } = this.context;
     const startMs = clock.monotonic();
@@ -226,7 +226,7 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
       this.#writingTicks = null;
       metrics.observe('carillon_raft_fsync_seconds', (clock.monotonic() - startMs) / 1000);
       this.raft.persisted(work.receipt);
-      this.#deliver(work.answers);
+      this.#sendResponses(work.answers);
       this.#pump();
       if (this.#proposals.isWaiting) this.scheduleFlush();
     });
@@ -244,7 +244,7 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
   }
 
   /** Persists that the data directory is an old copy. The mark survives restarts until the log has recovered. */
-  #wound({ from, heard, last }: Rollback): void {
+  #markRolledBack({ from, heard, last }: Rollback): void {
     const { log, logStore, nameOf } = this.options;
     const text = `raft log: it ends at entry ${last}, and server ${nameOf(from)} knows that it had entry ${heard}: the data directory is an old copy`;
     log.error(`${text}. ${ROLLBACK_REMEDY}`);
@@ -255,7 +255,7 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
   }
 
   /** Persists that the log has recovered. The server may vote again only once that is durable. */
-  #heal(): void {
+  #markRecovered(): void {
     const done = this.whenDone(() => {
       this.raft.healed();
       this.options.log.info('raft: all lost log entries are recovered; this server votes again');
@@ -264,14 +264,14 @@ class RaftActor extends Shell implements Actor<RaftMessage, RaftAnswer> {
     this.options.logStore.heal(done);
   }
 
-  #deliver(answers: readonly Message[]): void {
+  #sendResponses(answers: readonly Message[]): void {
     for (const message of answers) {
       if (message.to === this.raft.state.id) this.raft.step(message);
-      else this.#wire.send(message);
+      else this.#peers.send(message);
     }
   }
 
-  #handOn(entries: readonly LogEntry[]): void {
+  #deliverCommitted(entries: readonly LogEntry[]): void {
     const bytes = entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
     this.#unapplied.add((entries[entries.length - 1] as LogEntry).index, bytes);
     const { committed: commitIndex } = this.raft.state.log;

@@ -149,7 +149,7 @@ export interface PeerStatus {
 export type RaftAnswer = ProposeAnswer | RaftStatus | TransferAnswer | ConfigureAnswer | ReadAnswer;
 
 /** This server's role and leader, and anything that keeps it from taking part. */
-export interface Standing {
+export interface RoleStatus {
   readonly role: Role;
   readonly term: number;
   readonly leader: string | null;
@@ -167,7 +167,7 @@ export type RaftEvent =
   /** `commitIndex` is beyond these entries while the state machine is behind. */
   | { readonly type: 'committed'; readonly entries: readonly Entry[]; readonly commitIndex: number }
   /** `isReady` means that this server is the leader and its no-op entry is committed *and* delivered. */
-  | ({ readonly type: 'role' } & Standing)
+  | ({ readonly type: 'role' } & RoleStatus)
   /** A snapshot from the leader has replaced the state (see `SnapshotPort.receive`). */
   | { readonly type: 'installed'; readonly index: number; readonly term: number }
   /** Sent at start-up, and whenever the configuration changes or is committed. */

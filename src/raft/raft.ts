@@ -24,30 +24,30 @@
  * entry. A server without a configuration follows any leader.
  */
 import { strict as assert } from 'node:assert';
-import { jointVoteResult, type PlacedConfiguration } from './configuration.ts';
+import { type IndexedConfiguration, jointVoteResult } from './configuration.ts';
 import { electionTimedOut, silentLeader, startElection, suspectLeader } from './election.ts';
 import { accept, restore } from './follower.ts';
-import { hearProbe, probeTo } from './heard-logs.ts';
+import { handleProbe, probeTo } from './heard-logs.ts';
 import { checkInvariants } from './invariants.ts';
 import type { ConfigurationChange, ConfigureAnswer } from './raft-protocol.ts';
-import { type AskReadResult, askRead, beginReadRound, confirmReads, openReadRound } from './reads.ts';
+import { confirmReads, openReadRound, type StartReadResult, startRead, startReadRound } from './reads.ts';
 import { receive } from './receiving.ts';
 import { configure, tickReconfiguration } from './reconfiguration.ts';
 import {
   appendEntries,
   broadcastAppend,
+  broadcastCommit,
   broadcastHeartbeat,
   handleEntriesRead,
   handleSnapshotSent,
   handleUnreachable,
-  noteCalm,
-  tellCommit,
+  recordIdle,
 } from './replication.ts';
 import { type RaftOptions, RaftState } from './state.ts';
-import { beginTransfer, leaveTarget, nameSuccessor, tickTransfer } from './transfer.ts';
-import type { LogEntry, LogPoint, Message, Probe, ReadWork, Ready, Receipt, Room } from './types.ts';
+import { dropTransferTarget, handOverToSuccessor, startTransfer, tickTransfer } from './transfer.ts';
+import type { LogEntry, LogPoint, Message, Probe, ReadWork, Ready, ReadyCapacity, Receipt } from './types.ts';
 import { takeAppend, takeCommitted } from './work.ts';
-import { askHowFar, checkHealed } from './wounds.ts';
+import { checkRecovered, requestRecoveryIndex } from './wounds.ts';
 
 export type ProposeResult =
   /** `index` is that of the first appended entry. */
@@ -66,10 +66,10 @@ export class Raft {
     const { state } = this;
     assert(message.to === state.id, 'raft: a message for another node');
     if (message.type === 'probe') {
-      hearProbe(state, message);
-      noteCalm(state, message);
+      handleProbe(state, message);
+      recordIdle(state, message);
     } else receive(state, message);
-    checkHealed(state);
+    checkRecovered(state);
     checkInvariants(state);
   }
 
@@ -81,7 +81,7 @@ export class Raft {
     state.stalledTicks = isStalled ? state.stalledTicks + 1 : 0;
     if (state.role === 'leader') tickLeader(state);
     else if (state.electionElapsed >= state.electionTimeout) electionTimedOut(state);
-    askHowFar(state);
+    requestRecoveryIndex(state);
     checkInvariants(state);
   }
 
@@ -105,12 +105,13 @@ export class Raft {
   }
 
   /** Returns the pending work. Each item is returned once, so the caller must carry out all of it. */
-  ready(room: Room): Ready {
+  ready(room: ReadyCapacity): Ready {
     const { state } = this;
-    beginReadRound(state);
+    startReadRound(state);
     // Notify followers only after applying locally: local clients are answered first, and the next append may carry the
     // commit index.
-    if (state.log.applied === state.log.committed) tellCommit(state, Math.min(state.awaitedIndex, state.log.committed));
+    if (state.log.applied === state.log.committed)
+      broadcastCommit(state, Math.min(state.awaitedIndex, state.log.committed));
     const append = room.append ? takeAppend(state) : null;
     const committed = takeCommitted(state, room);
     const { messages, reads, snapshots, readResults, rollback, hasHealed } = state;
@@ -136,7 +137,7 @@ export class Raft {
     // A snapshot is always committed, so its receipt is valid in any term.
     if (receipt.resetIndex > 0) log.unstable.stableSnapshotTo(receipt.resetIndex);
     if (receipt.term === term && receipt.last !== null) log.unstable.stableTo(receipt.last);
-    checkHealed(this.state);
+    checkRecovered(this.state);
     checkInvariants(this.state);
   }
 
@@ -163,8 +164,8 @@ export class Raft {
   }
 
   /** Starts a linearizable read, or retries the one with `id`. Its result, if any, arrives in `readResults`. */
-  read(id?: number): AskReadResult {
-    return askRead(this.state, id);
+  read(id?: number): StartReadResult {
+    return startRead(this.state, id);
   }
 
   /** True if the leader's next tick is a quorum check. Reads started before it need no frames of their own. */
@@ -183,7 +184,7 @@ export class Raft {
   unreachable(peer: string): void {
     const { state } = this;
     handleUnreachable(state, peer);
-    leaveTarget(state, peer);
+    dropTransferTarget(state, peer);
     suspectLeader(state, peer);
     checkInvariants(state);
   }
@@ -200,9 +201,9 @@ export class Raft {
 
   /** Starts a leadership transfer to `target` or the most up-to-date follower. Returns false if it cannot. */
   transfer(target: string | null = null): boolean {
-    const hasBegun = beginTransfer(this.state, target);
+    const hasStarted = startTransfer(this.state, target);
     checkInvariants(this.state);
-    return hasBegun;
+    return hasStarted;
   }
 
   /** True during a transfer, or while a removed leader finishes its log. Proposals are rejected meanwhile. */
@@ -241,12 +242,12 @@ export class Raft {
   }
 
   /** `configuration` is the one in effect at `point`. */
-  restored(point: LogPoint, configuration: PlacedConfiguration): void {
+  restored(point: LogPoint, configuration: IndexedConfiguration): void {
     assert(this.state.isInstalling);
     this.state.isInstalling = false;
     this.state.needsState = false;
     restore(this.state, point, configuration);
-    checkHealed(this.state);
+    checkRecovered(this.state);
     checkInvariants(this.state);
   }
 
@@ -267,7 +268,7 @@ function tickLeader(state: RaftState): void {
   // A sole voter has no successor, so it waits for its disk.
   if (state.stalledTicks > electionTicks && !state.isAlone) {
     // An up-to-date follower can take over without waiting for its election timeout.
-    nameSuccessor(state);
+    handOverToSuccessor(state);
     state.becomeFollower(state.term, null);
     return;
   }
@@ -279,7 +280,7 @@ function tickLeader(state: RaftState): void {
     }
   }
   // A leader without a state was elected only for its log. Hand over to a server that has both.
-  if (state.needsState) beginTransfer(state, null);
+  if (state.needsState) startTransfer(state, null);
   tickTransfer(state);
   tickReconfiguration(state);
   if (state.role !== 'leader') return;

@@ -1,7 +1,7 @@
 /** The leader's queue of read requests, which a quorum confirms in numbered rounds (see `reads.ts`). */
 import { strict as assert } from 'node:assert';
 
-export interface ReadAsk {
+export interface QueuedRead {
   readonly node: string;
   readonly id: number;
 }
@@ -9,12 +9,12 @@ export interface ReadAsk {
 export interface ReadRound {
   readonly position: number;
   readonly index: number;
-  readonly asks: readonly ReadAsk[];
+  readonly asks: readonly QueuedRead[];
 }
 
 export class ReadQueue {
   #position = 0;
-  #gathering: ReadAsk[] = [];
+  #queued: QueuedRead[] = [];
   #round: ReadRound | null = null;
 
   /** The number of the latest round. It never decreases while the process runs. */
@@ -28,21 +28,21 @@ export class ReadQueue {
 
   /** True if requests are waiting and no round is in progress. */
   get isDue(): boolean {
-    return this.#round === null && this.#gathering.length > 0;
+    return this.#round === null && this.#queued.length > 0;
   }
 
   /** Returns false if the queue is full. Each request stands for a batch of reads from one server. */
-  add(ask: ReadAsk): boolean {
-    if (this.#gathering.length >= ASKS_MAX) return false;
-    this.#gathering.push(ask);
+  add(ask: QueuedRead): boolean {
+    if (this.#queued.length >= QUEUED_READS_MAX) return false;
+    this.#queued.push(ask);
     return true;
   }
 
   begin(index: number): void {
     assert(this.isDue);
     this.#position += 1;
-    this.#round = { position: this.#position, index, asks: this.#gathering };
-    this.#gathering = [];
+    this.#round = { position: this.#position, index, asks: this.#queued };
+    this.#queued = [];
   }
 
   /** Returns the round that a quorum at `position` completes, if any. */
@@ -54,14 +54,14 @@ export class ReadQueue {
   }
 
   /** Removes and returns all unanswered requests, when leadership is lost. */
-  takeAll(): readonly ReadAsk[] {
-    if (this.#round === null && this.#gathering.length === 0) return NO_ASKS;
-    const asks = [...(this.#round?.asks ?? []), ...this.#gathering];
+  takeAll(): readonly QueuedRead[] {
+    if (this.#round === null && this.#queued.length === 0) return NO_READS;
+    const asks = [...(this.#round?.asks ?? []), ...this.#queued];
     this.#round = null;
-    this.#gathering = [];
+    this.#queued = [];
     return asks;
   }
 }
 
-const NO_ASKS: readonly ReadAsk[] = [];
-const ASKS_MAX = 4_096;
+const NO_READS: readonly QueuedRead[] = [];
+const QUEUED_READS_MAX = 4_096;

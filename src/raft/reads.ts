@@ -9,19 +9,19 @@
  * the latest round's number and responses echo it, so a delayed or duplicated response cannot confirm a later round.
  */
 import { jointCommittedIndex } from './configuration.ts';
-import type { ReadAsk } from './read-queue.ts';
+import type { QueuedRead } from './read-queue.ts';
 import { sendHeartbeat } from './replication.ts';
 import type { RaftState } from './state.ts';
 import type { ReadRequest } from './types.ts';
-import { noteWoundedLife } from './wounds.ts';
+import { restartPeerRecovery } from './wounds.ts';
 
 /** If `isForwarded`, the request or its response may be lost, so the caller must retry. */
-export type AskReadResult =
+export type StartReadResult =
   | { readonly type: 'asked'; readonly id: number; readonly isForwarded: boolean }
   | { readonly type: 'refused'; readonly code: 'no-leader' | 'overloaded' };
 
 /** Starts a read on this server. Pass `id` to retry one that may have been lost. */
-export function askRead(state: RaftState, id: number = state.nextReadId): AskReadResult {
+export function startRead(state: RaftState, id: number = state.nextReadId): StartReadResult {
   const { role, leader, id: from, term } = state;
   if (leader === null) return { type: 'refused', code: 'no-leader' };
   const isLeader = role === 'leader';
@@ -37,7 +37,7 @@ export function handleReadRequest(state: RaftState, message: ReadRequest): void 
   const progress = state.progress.get(message.from);
   // Discard its acknowledgements before choosing the read index, so that lost entries commit nothing above it (decision
   // 0016).
-  if (progress !== undefined && message.isWounded === true) noteWoundedLife(progress);
+  if (progress !== undefined && message.isWounded === true) restartPeerRecovery(progress);
   state.readQueue.add({ node: message.from, id: message.id });
 }
 
@@ -45,7 +45,7 @@ export function handleReadRequest(state: RaftState, message: ReadRequest): void 
  * Leader only: starts the next round. Reads wait until the leader has committed an entry in its own term, because until
  * then its commit index may be below acknowledged writes.
  */
-export function beginReadRound(state: RaftState): void {
+export function startReadRound(state: RaftState): void {
   if (!openReadRound(state)) return;
   // Send heartbeats now rather than on the next tick, and only to voters.
   for (const voter of state.voters) if (voter !== state.id) sendHeartbeat(state, voter, state.progressOf(voter));
@@ -73,7 +73,7 @@ export function confirmReads(state: RaftState): void {
   for (const ask of round.asks) answer(state, ask, round.index);
 }
 
-function answer(state: RaftState, { node, id }: ReadAsk, index: number): void {
+function answer(state: RaftState, { node, id }: QueuedRead, index: number): void {
   if (node === state.id) state.readResults.push({ id, index });
   else state.send({ type: 'read-answer', from: state.id, to: node, term: state.term, id, index });
 }

@@ -8,11 +8,11 @@ import { handleAppendAnswer, handleHeartbeatAnswer, NO_HINT } from './replicatio
 import type { RaftState } from './state.ts';
 import { continueTransfer } from './transfer.ts';
 import type { Message, Probe } from './types.ts';
-import { learnHowFar } from './wounds.ts';
+import { acceptRecoveryIndex } from './wounds.ts';
 
 export function receive(state: RaftState, message: Exclude<Message, Probe>): void {
   if (message.term > state.term && !adoptTerm(state, message)) return;
-  if (message.term < state.term) answerOld(state, message);
+  if (message.term < state.term) rejectStale(state, message);
   else handle(state, message);
 }
 
@@ -28,7 +28,7 @@ function adoptTerm(state: RaftState, message: Message): boolean {
   return true;
 }
 
-function answerOld(state: RaftState, message: Message): void {
+function rejectStale(state: RaftState, message: Message): void {
   if (message.type === 'append' || message.type === 'heartbeat') {
     // The sender is a deposed leader. With pre-vote, this rejection may be its only way to learn our term.
     reject(state, message.from, 0, NO_HINT);
@@ -72,7 +72,7 @@ function handle(state: RaftState, message: Exclude<Message, Probe>): void {
       if (state.role === 'leader') handleReadRequest(state, message);
       return;
     case 'read-answer':
-      if (learnHowFar(state, message.id, message.index)) return;
+      if (acceptRecoveryIndex(state, message.id, message.index)) return;
       state.readResults.push({ id: message.id, index: message.index });
       return;
     case 'timeout-now':

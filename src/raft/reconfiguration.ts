@@ -7,9 +7,9 @@ import { strict as assert } from 'node:assert';
 import { encodeConfiguration, jointVoteResult } from './configuration.ts';
 import { changeMembership, leaveJoint, promoteLearners } from './membership.ts';
 import type { Configuration, ConfigurationChange, ConfigureAnswer } from './raft-protocol.ts';
-import { appendEntries, broadcastAppend, tellCommit } from './replication.ts';
+import { appendEntries, broadcastAppend, broadcastCommit } from './replication.ts';
 import type { RaftState } from './state.ts';
-import { nameSuccessor, reviewTransfer } from './transfer.ts';
+import { handOverToSuccessor, reviewTransfer } from './transfer.ts';
 
 export function configure(state: RaftState, change: ConfigurationChange): ConfigureAnswer {
   const { leader, role, log } = state;
@@ -30,7 +30,7 @@ export function configure(state: RaftState, change: ConfigurationChange): Config
   if (!hasActiveMajority(state, result.configuration.voters)) {
     return refuse('conflict', leader, 'too few of the remaining voters are reachable to form a quorum');
   }
-  place(state, result.configuration);
+  appendConfiguration(state, result.configuration);
   return { type: 'configured', index: log.lastIndex, term: state.term };
 }
 
@@ -40,18 +40,18 @@ export function continueReconfiguration(state: RaftState): void {
   const { configuration } = state.log.configurations.latest;
   if (configuration.outgoing.length > 0) {
     // Append nothing during a transfer: the successor's log must stay up to date.
-    if (state.transfer === null) place(state, leaveJoint(configuration));
+    if (state.transfer === null) appendConfiguration(state, leaveJoint(configuration));
   } else if (state.isLeaving && state.log.committed === state.log.lastIndex) {
     // A removed leader steps down now. Send the commit index first, so that clients on other servers get their
     // responses.
-    tellCommit(state, state.log.committed);
-    nameSuccessor(state);
+    broadcastCommit(state, state.log.committed);
+    handOverToSuccessor(state);
     state.becomeFollower(state.term, null);
   }
 }
 
 export function tickReconfiguration(state: RaftState): void {
-  letGo(state);
+  dropRemovedPeers(state);
   continueReconfiguration(state);
   if (state.role !== 'leader') return;
   promoteCaughtUp(state);
@@ -68,13 +68,13 @@ function promoteCaughtUp(state: RaftState): void {
   if (!state.hasCommittedInTerm || !state.isConfigurationCommitted || state.transfer !== null) return;
   const ready = configuration.learners.filter(({ node, becomesVoter }) => {
     const progress = state.progressOf(node);
-    const isWell = progress.isRecentlyActive && !progress.isWounded && progress.state === 'replicate';
-    return becomesVoter && isWell && progress.match >= state.lastIndexAtTick;
+    const isHealthy = progress.isRecentlyActive && !progress.isWounded && progress.state === 'replicate';
+    return becomesVoter && isHealthy && progress.match >= state.lastIndexAtTick;
   });
   if (ready.length === 0) return;
   const promoted = ready.map(({ node }) => node);
   const next = promoteLearners(configuration, promoted);
-  if (hasActiveMajority(state, next.voters)) place(state, next);
+  if (hasActiveMajority(state, next.voters)) appendConfiguration(state, next);
 }
 
 /** Without a responsive quorum of the new voters, the change would never commit, or nothing after it would. */
@@ -89,7 +89,7 @@ function isActive(state: RaftState, peer: string): boolean {
   return progress.isRecentlyActive || progress.wasRecentlyActive;
 }
 
-function place(state: RaftState, configuration: Configuration): void {
+function appendConfiguration(state: RaftState, configuration: Configuration): void {
   assert(state.role === 'leader' && state.isConfigurationCommitted, 'raft: two changes of membership at once');
   appendEntries(state, 'configuration', [encodeConfiguration(configuration)]);
   const { members } = state.log.configurations;
@@ -107,7 +107,7 @@ function place(state: RaftState, configuration: Configuration): void {
 }
 
 /** Stops replicating to removed servers, after a delay that lets them learn of their removal. */
-function letGo(state: RaftState): void {
+function dropRemovedPeers(state: RaftState): void {
   if (!state.isConfigurationCommitted) return;
   for (const [peer, progress] of state.progress) {
     if (progress.ticksToLeave === null) continue;

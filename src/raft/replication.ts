@@ -1,13 +1,13 @@
 /** The leader's side of replication: sends entries, tracks followers and advances the commit index (§5.3, §5.4.2). */
 import { strict as assert } from 'node:assert';
 import { jointCommittedIndex } from './configuration.ts';
-import { noteReach } from './heard-logs.ts';
+import { recordPeerIndex } from './heard-logs.ts';
 import { chainEntry } from './log-record.ts';
 import type { Progress } from './progress.ts';
 import type { EntryKind } from './raft-protocol.ts';
 import type { RaftState } from './state.ts';
 import { type AppendAnswer, entryBytes, type HeartbeatAnswer, type LogEntry, type Probe } from './types.ts';
-import { noteWound } from './wounds.ts';
+import { recordRecoveryState } from './wounds.ts';
 
 /** Starts the term with a no-op entry, because earlier entries commit only through one of this term (§5.4.2). */
 export function becomeLeader(state: RaftState): void {
@@ -50,17 +50,17 @@ export function broadcastAppend(state: RaftState): void {
  * Sends the commit index to followers that do not yet know that `index` is committed. An up-to-date follower does not
  * respond, which halves the frames when commits come one at a time.
  */
-export function tellCommit(state: RaftState, index: number): void {
+export function broadcastCommit(state: RaftState, index: number): void {
   const { id, log } = state;
   for (const [peer, progress] of state.progress) {
     const isListening = progress.state === 'replicate' && !progress.isBlocked && progress.next - 1 >= log.base.index;
     const isWaiting = peer !== id && !progress.isIdle;
-    if (isWaiting && isListening && progress.canRaiseCommit(index)) sendNews(state, peer, progress);
+    if (isWaiting && isListening && progress.canRaiseCommit(index)) sendCommit(state, peer, progress);
   }
 }
 
 /** Records whether a follower is idle. Once it has clients again, the next `ready` sends it the commit index. */
-export function noteCalm(state: RaftState, { from, isIdle }: Probe): void {
+export function recordIdle(state: RaftState, { from, isIdle }: Probe): void {
   const progress = state.progress.get(from);
   if (progress !== undefined) progress.isIdle = isIdle === true;
 }
@@ -72,8 +72,8 @@ export function noteCalm(state: RaftState, { from, isIdle }: Probe): void {
 export function broadcastHeartbeat(state: RaftState): void {
   for (const [peer, progress] of state.progress) {
     if (peer === state.id) continue;
-    if (progress.isRecentlyActive && isLevel(state, progress)) {
-      sendNews(state, peer, progress);
+    if (progress.isRecentlyActive && isUpToDate(state, progress)) {
+      sendCommit(state, peer, progress);
       continue;
     }
     progress.isHeartbeatDue = true;
@@ -82,12 +82,12 @@ export function broadcastHeartbeat(state: RaftState): void {
 }
 
 /** True if a heartbeat response would tell the leader nothing new, and no read or transfer is waiting for one. */
-function isLevel({ log, readQueue, transfer }: RaftState, progress: Progress): boolean {
+function isUpToDate({ log, readQueue, transfer }: RaftState, progress: Progress): boolean {
   const hasAll = progress.state === 'replicate' && !progress.isBlocked && progress.match === log.lastIndex;
   return hasAll && !progress.isWounded && progress.readPosition === readQueue.position && transfer === null;
 }
 
-function sendNews(state: RaftState, to: string, progress: Progress): void {
+function sendCommit(state: RaftState, to: string, progress: Progress): void {
   const { id: from, term, log } = state;
   const { committed: commit } = log;
   const previous = log.point(progress.next - 1);
@@ -108,7 +108,7 @@ export function handleHeartbeatAnswer(state: RaftState, message: HeartbeatAnswer
   const progress = state.progressOf(peer);
   progress.isRecentlyActive = true;
   progress.readPosition = Math.max(progress.readPosition, message.position);
-  noteWound(progress, message);
+  recordRecoveryState(progress, message);
   if (!progress.isHeartbeatDue) return;
   progress.isHeartbeatDue = false;
   // The follower is reachable, so resend what may have been lost. With a full window, an empty append detects the loss.
@@ -122,7 +122,7 @@ export function handleAppendAnswer(state: RaftState, message: AppendAnswer): voi
   const peer = message.from;
   const progress = state.progressOf(peer);
   progress.isRecentlyActive = true;
-  noteWound(progress, message);
+  recordRecoveryState(progress, message);
   if (message.isRejected) {
     handleRejection(state, peer, progress, message);
     return;
@@ -137,7 +137,7 @@ export function handleAppendAnswer(state: RaftState, message: AppendAnswer): voi
 
   advanceCommit(state);
   if (peer === state.id) return;
-  noteReach(state, peer, Math.min(progress.match, state.log.committed));
+  recordPeerIndex(state, peer, Math.min(progress.match, state.log.committed));
   // The window may now have space for several messages.
   while (sendAppend(state, peer, false));
 }
@@ -180,7 +180,7 @@ export function sendAppend(state: RaftState, peer: string, sendIfEmpty: boolean)
   const progress = state.progressOf(peer);
   if (progress.isBlocked) return false;
   const { log, limits } = state;
-  if (progress.next - 1 < log.base.index) return wantSnapshot(state, peer, progress);
+  if (progress.next - 1 < log.base.index) return requestSnapshot(state, peer, progress);
 
   let entries: readonly LogEntry[] = [];
   if (!(progress.state === 'replicate' && progress.inflights.isFull)) {
@@ -211,7 +211,7 @@ function sendEntries(state: RaftState, to: string, progress: Progress, entries: 
   progress.sentCommit = Math.max(progress.sentCommit, commit);
 }
 
-function wantSnapshot(state: RaftState, peer: string, progress: Progress): boolean {
+function requestSnapshot(state: RaftState, peer: string, progress: Progress): boolean {
   // Do not hold a snapshot open for an unresponsive follower.
   if (!progress.isRecentlyActive) return false;
   progress.becomeSnapshot();

@@ -33,13 +33,13 @@ export type RaftMessage =
   | { readonly type: 'wake' };
 
 /** The raft actor's base class. It gives the actor's components the core and a way to run I/O callbacks. */
-export class Shell {
+export class RaftDriver {
   readonly options: RaftActorOptions;
   readonly raft: Raft;
   readonly limits: RaftLimits;
   protected readonly context: ActorContext<RaftMessage, RaftAnswer>;
   /** Queued I/O callbacks. Kept outside the mailbox, so that a full mailbox can delay them but not drop them. */
-  #finished: (() => void)[] = [];
+  #callbacks: (() => void)[] = [];
   #isStopped = false;
   #isFlushDue = false;
 
@@ -70,8 +70,8 @@ export class Shell {
   /** Runs an I/O callback while the actor handles a message. An exception there fails the actor. */
   later(run: () => void): void {
     if (this.#isStopped) return;
-    this.#finished.push(run);
-    if (this.#finished.length === 1) this.context.self.send({ type: 'wake' });
+    this.#callbacks.push(run);
+    if (this.#callbacks.length === 1) this.context.self.send({ type: 'wake' });
   }
 
   /** Like `later`, for an operation that can fail. An error fails the actor. */
@@ -88,9 +88,9 @@ export class Shell {
   }
 
   protected runFinished(): void {
-    if (this.#finished.length === 0) return;
-    const runs = this.#finished;
-    this.#finished = [];
+    if (this.#callbacks.length === 0) return;
+    const runs = this.#callbacks;
+    this.#callbacks = [];
     for (const run of runs) run();
   }
 

@@ -1,6 +1,6 @@
 import { CodedError } from '../base/errors.ts';
 import type { SnapshotWriter } from './raft-protocol.ts';
-import type { Shell } from './shell.ts';
+import type { RaftDriver } from './shell.ts';
 import type { LogReset } from './types.ts';
 import { encodeTransfer, type SnapshotAnswer, type SnapshotChunk } from './wire.ts';
 
@@ -17,14 +17,14 @@ interface Transfer {
 
 /** Receives one snapshot at a time. A newer transfer replaces the current one, unless that is being installed. */
 export class SnapshotReceiver {
-  readonly #shell: Shell;
+  readonly #driver: RaftDriver;
   readonly #onInstalled: (reset: LogReset) => void;
   #transfer: Transfer | null = null;
   /** Ticks since the disk last completed a step. Starting a new transfer does not reset it. */
   #busyTicks = 0;
 
-  constructor(shell: Shell, onInstalled: (reset: LogReset) => void) {
-    this.#shell = shell;
+  constructor(driver: RaftDriver, onInstalled: (reset: LogReset) => void) {
+    this.#driver = driver;
     this.#onInstalled = onInstalled;
   }
 
@@ -37,7 +37,7 @@ export class SnapshotReceiver {
       present.chunk.term === chunk.term &&
       present.chunk.transfer === chunk.transfer;
     if (isSame) this.#continue(present, chunk);
-    else if (present?.isFinishing !== true && !isOlder(present, from, chunk)) this.#start(from, chunk);
+    else if (present?.isFinishing !== true && !isStaleChunk(present, from, chunk)) this.#start(from, chunk);
   }
 
   /** Returns how many ticks the snapshot has been waiting for the disk. */
@@ -53,7 +53,7 @@ export class SnapshotReceiver {
 
   #start(from: string, chunk: SnapshotChunk): void {
     this.close();
-    const { raft, options } = this.#shell;
+    const { raft, options } = this.#driver;
     if (!raft.wants(chunk.point)) {
       raft.answerUnneededSnapshot();
       this.#answer(from, chunk, chunk.offset, 'done');
@@ -68,7 +68,7 @@ export class SnapshotReceiver {
     const transfer: Transfer = { from, chunk, reset, writer: null, offset: 0, isBusy: true, isFinishing: false };
     this.#transfer = transfer;
     options.snapshotPort.receive({ index: point.index, term: point.term }, (error, writer) =>
-      this.#shell.later(() => {
+      this.#driver.later(() => {
         if (this.#transfer !== transfer || error !== null || writer === null) {
           writer?.abort();
           this.#fail(transfer, error);
@@ -96,7 +96,7 @@ export class SnapshotReceiver {
 
   #write(transfer: Transfer, writer: SnapshotWriter, chunk: SnapshotChunk): void {
     writer.write(chunk.data, (error) =>
-      this.#shell.later(() => {
+      this.#driver.later(() => {
         if (this.#transfer !== transfer) return;
         if (error !== null) {
           this.#fail(transfer, error);
@@ -110,7 +110,7 @@ export class SnapshotReceiver {
   }
 
   #finish(transfer: Transfer, writer: SnapshotWriter): void {
-    const { raft, options } = this.#shell;
+    const { raft, options } = this.#driver;
     const { from, chunk, reset } = transfer;
     transfer.isFinishing = true;
     if (!raft.beginInstall(reset.point)) {
@@ -119,9 +119,9 @@ export class SnapshotReceiver {
       this.#answer(from, chunk, transfer.offset, 'done');
       return;
     }
-    const noted = this.#shell.whenDone(() =>
+    const noted = this.#driver.whenDone(() =>
       writer.finish((error) =>
-        this.#shell.later(() => {
+        this.#driver.later(() => {
           if (error !== null) return this.#fail(transfer, error);
           this.#transfer = null;
           this.#onInstalled(reset);
@@ -137,21 +137,21 @@ export class SnapshotReceiver {
     if (this.#transfer !== transfer) return;
     this.close();
     this.#answer(transfer.from, transfer.chunk, transfer.offset, 'failed');
-    this.#shell.raft.installFailed();
+    this.#driver.raft.installFailed();
     if (error instanceof CodedError && error.code === 'storage-failed') throw error;
     const reason = error?.message ?? 'the state machine returned no writer';
-    this.#shell.options.log.warn(`raft: could not receive a snapshot: ${reason}`);
+    this.#driver.options.log.warn(`raft: could not receive a snapshot: ${reason}`);
   }
 
   #answer(to: string, chunk: SnapshotChunk, offset: number, outcome: SnapshotAnswer['outcome']): void {
     const { term, transfer } = chunk;
     const index = chunk.point.index;
     const answer = { type: 'snapshot-answer', term, index, transfer, offset, outcome } as const;
-    this.#shell.options.send(to, 'bulk', encodeTransfer(answer));
+    this.#driver.options.send(to, 'bulk', encodeTransfer(answer));
   }
 }
 
 /** True for a delayed chunk from a transfer that the same leader has since abandoned. */
-function isOlder(present: Transfer | null, from: string, { term, transfer }: SnapshotChunk): boolean {
+function isStaleChunk(present: Transfer | null, from: string, { term, transfer }: SnapshotChunk): boolean {
   return present?.from === from && present.chunk.term === term && transfer < present.chunk.transfer;
 }

@@ -1,17 +1,17 @@
 import type { SnapshotReader } from './raft-protocol.ts';
-import type { Shell } from './shell.ts';
+import type { RaftDriver } from './shell.ts';
 import type { LogReset } from './types.ts';
 import { encodeTransfer, type SnapshotAnswer } from './wire.ts';
 
 /** Streams a snapshot to one follower, one chunk at a time. Each chunk is resent until it is acknowledged. */
 export class SnapshotSender {
-  readonly #shell: Shell;
+  readonly #driver: RaftDriver;
   readonly #peer: string;
   readonly #term: number;
   readonly #transfer: number;
   readonly #onEnd: (index: number, isDone: boolean) => void;
   #reader: SnapshotReader | null = null;
-  #place: LogReset | null = null;
+  #position: LogReset | null = null;
   #offset = 0;
   #chunk: Uint8Array | null = null;
   #isLast = false;
@@ -19,18 +19,18 @@ export class SnapshotSender {
   #ticksWithoutProgress = 0;
 
   /** `transfer` identifies this attempt. `onEnd` is called once, with index 0 if no snapshot could be opened. */
-  constructor(shell: Shell, peer: string, transfer: number, onEnd: (index: number, isDone: boolean) => void) {
-    this.#shell = shell;
+  constructor(driver: RaftDriver, peer: string, transfer: number, onEnd: (index: number, isDone: boolean) => void) {
+    this.#driver = driver;
     this.#peer = peer;
-    this.#term = shell.raft.state.term;
+    this.#term = driver.raft.state.term;
     this.#transfer = transfer;
     this.#onEnd = onEnd;
-    shell.options.snapshotPort.open((error, reader) => shell.later(() => this.#opened(error, reader)));
+    driver.options.snapshotPort.open((error, reader) => driver.later(() => this.#opened(error, reader)));
   }
 
   /** The snapshot's index, or Infinity until it is known. */
   get index(): number {
-    return this.#place?.point.index ?? Number.POSITIVE_INFINITY;
+    return this.#position?.point.index ?? Number.POSITIVE_INFINITY;
   }
 
   answer(answer: SnapshotAnswer): void {
@@ -48,7 +48,7 @@ export class SnapshotSender {
 
   tick(): void {
     this.#ticksWithoutProgress += 1;
-    if (this.#ticksWithoutProgress > PATIENCE_TICKS) this.#end(false);
+    if (this.#ticksWithoutProgress > STALL_TIMEOUT_TICKS) this.#end(false);
     else if (this.#chunk !== null && this.#ticksWithoutProgress % RESEND_TICKS === 0) this.#sendChunk();
   }
 
@@ -67,18 +67,18 @@ export class SnapshotSender {
       return;
     }
     this.#reader = reader;
-    const { log } = this.#shell.raft.state;
+    const { log } = this.#driver.raft.state;
     const { index } = reader.meta;
     // The log must contain the snapshot's last entry.
     if (!log.matches(reader.meta)) return this.#end(false);
-    this.#place = { point: log.point(index), configuration: log.configurations.at(index) };
+    this.#position = { point: log.point(index), configuration: log.configurations.at(index) };
     this.#readNext();
   }
 
   #readNext(): void {
     this.#chunk = null;
     this.#ticksWithoutProgress = 0;
-    this.#reader?.next((error, chunk) => this.#shell.later(() => this.#read(error, chunk)));
+    this.#reader?.next((error, chunk) => this.#driver.later(() => this.#read(error, chunk)));
   }
 
   #read(error: Error | null, chunk: Uint8Array | null): void {
@@ -95,21 +95,21 @@ export class SnapshotSender {
 
   #sendChunk(): void {
     const [term, transfer] = [this.#term, this.#transfer];
-    if (this.#place === null || this.#chunk === null) return;
+    if (this.#position === null || this.#chunk === null) return;
     const [offset, isLast, data] = [this.#offset, this.#isLast, this.#chunk];
-    const { point } = this.#place;
-    const configuration = offset === 0 ? this.#place.configuration : null;
+    const { point } = this.#position;
+    const configuration = offset === 0 ? this.#position.configuration : null;
     const chunk = { type: 'snapshot-chunk', term, point, transfer, offset, isLast, configuration, data } as const;
-    this.#shell.options.send(this.#peer, 'bulk', encodeTransfer(chunk));
+    this.#driver.options.send(this.#peer, 'bulk', encodeTransfer(chunk));
   }
 
   #end(isDone: boolean): void {
     if (this.#isEnded) return;
     this.close();
-    this.#onEnd(this.#place?.point.index ?? 0, isDone);
+    this.#onEnd(this.#position?.point.index ?? 0, isDone);
   }
 }
 
 const RESEND_TICKS = 3;
 /** A transfer without progress for this long fails; the follower is then probed and gets a new one. */
-const PATIENCE_TICKS = 300;
+const STALL_TIMEOUT_TICKS = 300;

@@ -1,14 +1,14 @@
 /** Sends snapshots to followers that are too far behind, and receives them from the leader. */
-import type { Shell } from './shell.ts';
+import type { RaftDriver } from './shell.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
 import type { LogReset } from './types.ts';
 import { decodeTransfer, encodeTransfer } from './wire.ts';
 
-const ASK_TICKS = 10;
+const REQUEST_TICKS = 10;
 
 export class Snapshots {
-  readonly #shell: Shell;
+  readonly #driver: RaftDriver;
   readonly #receiver: SnapshotReceiver;
   /** At most one per follower. */
   readonly #senders = new Map<string, SnapshotSender>();
@@ -16,15 +16,15 @@ export class Snapshots {
   readonly #catchingUp = new Map<string, number>();
   /** Transfer IDs are unique within a term, even across restarts, because a restart ends the leader's term. */
   #transfers = 0;
-  #ticksToAsk = 0;
+  #ticksUntilRequest = 0;
 
-  constructor(shell: Shell, onInstalled: (reset: LogReset) => void) {
-    this.#shell = shell;
-    this.#receiver = new SnapshotReceiver(shell, onInstalled);
+  constructor(driver: RaftDriver, onInstalled: (reset: LogReset) => void) {
+    this.#driver = driver;
+    this.#receiver = new SnapshotReceiver(driver, onInstalled);
   }
 
   takeFrame(from: string, body: Uint8Array): void {
-    const { raft } = this.#shell;
+    const { raft } = this.#driver;
     const transfer = decodeTransfer(body);
     if (transfer?.type === 'snapshot-answer') this.#senders.get(from)?.answer(transfer);
     else if (transfer?.type === 'snapshot-request') {
@@ -36,16 +36,16 @@ export class Snapshots {
 
   /** Restarts any transfer in progress. */
   sendTo(peer: string): void {
-    const { raft, options } = this.#shell;
+    const { raft, options } = this.#driver;
     const { term } = raft.state;
     options.log.info('raft: a follower is too far behind, sending it a snapshot', { peer: options.nameOf(peer), term });
     this.#senders.get(peer)?.close();
     this.#transfers += 1;
-    const sender = new SnapshotSender(this.#shell, peer, this.#transfers, (index, isDone) => {
+    const sender = new SnapshotSender(this.#driver, peer, this.#transfers, (index, isDone) => {
       this.#senders.delete(peer);
       if (isDone) this.#catchingUp.set(peer, index);
       raft.snapshotSent(peer, index, isDone);
-      this.#shell.scheduleFlush();
+      this.#driver.scheduleFlush();
     });
     this.#senders.set(peer, sender);
   }
@@ -55,7 +55,7 @@ export class Snapshots {
    * from one, or Infinity. The log keeps everything after `kept` anyway.
    */
   lowestIndexNeeded(kept: number): number {
-    const { progress, log } = this.#shell.raft.state;
+    const { progress, log } = this.#driver.raft.state;
     let lowest = Math.min(...[...this.#senders.values()].map(({ index }) => index));
     for (const [peer, index] of this.#catchingUp) {
       const follower = progress.get(peer);
@@ -69,8 +69,8 @@ export class Snapshots {
 
   tick(): void {
     for (const sender of [...this.#senders.values()]) sender.tick();
-    this.#shell.raft.snapshotStalled(this.#receiver.tick());
-    this.#askForState();
+    this.#driver.raft.snapshotStalled(this.#receiver.tick());
+    this.#requestSnapshot();
   }
 
   /** Call when leadership is lost. */
@@ -86,12 +86,12 @@ export class Snapshots {
   }
 
   /** Requests a snapshot until it arrives, because the leader sees a complete log and would not send one. */
-  #askForState(): void {
-    const { needsState, leader, term } = this.#shell.raft.state;
+  #requestSnapshot(): void {
+    const { needsState, leader, term } = this.#driver.raft.state;
     if (!needsState || leader === null) return;
-    this.#ticksToAsk -= 1;
-    if (this.#ticksToAsk > 0) return;
-    this.#ticksToAsk = ASK_TICKS;
-    this.#shell.options.send(leader, 'bulk', encodeTransfer({ type: 'snapshot-request', term }));
+    this.#ticksUntilRequest -= 1;
+    if (this.#ticksUntilRequest > 0) return;
+    this.#ticksUntilRequest = REQUEST_TICKS;
+    this.#driver.options.send(leader, 'bulk', encodeTransfer({ type: 'snapshot-request', term }));
   }
 }

@@ -13,8 +13,8 @@ export class StableEntries {
   #terms: number[] = [];
   #chains: number[] = [];
   /** Always ends with the log's last entry. */
-  #newest: LogEntry[] = [];
-  #newestBytes = 0;
+  #cached: LogEntry[] = [];
+  #cachedBytes = 0;
 
   constructor(base: LogPoint, bytesMax: number) {
     this.#bytesMax = bytesMax;
@@ -26,8 +26,8 @@ export class StableEntries {
     this.#base = base;
     this.#terms = [base.term];
     this.#chains = [base.chain];
-    this.#newest = [];
-    this.#newestBytes = 0;
+    this.#cached = [];
+    this.#cachedBytes = 0;
   }
 
   get base(): LogPoint {
@@ -58,7 +58,7 @@ export class StableEntries {
   slice(low: number, high: number, bytesMax: number): readonly LogEntry[] | undefined {
     const first = this.#firstInMemory;
     if (low < first) return undefined;
-    return limitBytes(this.#newest, low - first, Math.min(high - first, this.#newest.length), bytesMax);
+    return limitBytes(this.#cached, low - first, Math.min(high - first, this.#cached.length), bytesMax);
   }
 
   /** Appends entries, overwriting any from their first index on. */
@@ -66,42 +66,42 @@ export class StableEntries {
     const first = entries[0];
     if (first === undefined) return;
     const length = this.#position(first.index - 1) + 1;
-    const cut = Math.min(this.#terms.length - length, this.#newest.length);
-    this.#forget(this.#newest.length - cut, cut);
+    const cut = Math.min(this.#terms.length - length, this.#cached.length);
+    this.#evict(this.#cached.length - cut, cut);
     this.#terms.length = length;
     this.#chains.length = length;
     for (const entry of entries) {
       this.#terms.push(entry.term);
       this.#chains.push(entry.chain);
-      this.#newest.push(entry);
-      this.#newestBytes += entryBytes(entry);
+      this.#cached.push(entry);
+      this.#cachedBytes += entryBytes(entry);
     }
     // Evict more than necessary, to amortise the cost of shifting the array.
-    if (this.#newestBytes > this.#bytesMax) this.#forgetDownTo(this.#bytesMax * 0.75);
+    if (this.#cachedBytes > this.#bytesMax) this.#evictDownTo(this.#bytesMax * 0.75);
   }
 
   /** Makes `index` the new base. */
   dropBelow(index: number): void {
     const base = this.at(index);
-    this.#forget(0, Math.max(0, index + 1 - this.#firstInMemory));
+    this.#evict(0, Math.max(0, index + 1 - this.#firstInMemory));
     this.#terms.splice(0, index - this.#base.index);
     this.#chains.splice(0, index - this.#base.index);
     this.#base = base;
   }
 
   get #firstInMemory(): number {
-    return this.lastIndex + 1 - this.#newest.length;
+    return this.lastIndex + 1 - this.#cached.length;
   }
 
-  #forgetDownTo(bytes: number): void {
+  #evictDownTo(bytes: number): void {
     let count = 0;
-    for (let rest = this.#newestBytes; rest > bytes; count += 1) rest -= entryBytes(this.#newest[count] as LogEntry);
-    this.#forget(0, count);
+    for (let rest = this.#cachedBytes; rest > bytes; count += 1) rest -= entryBytes(this.#cached[count] as LogEntry);
+    this.#evict(0, count);
   }
 
-  #forget(position: number, count: number): void {
+  #evict(position: number, count: number): void {
     if (count === 0) return;
-    for (const entry of this.#newest.splice(position, count)) this.#newestBytes -= entryBytes(entry);
+    for (const entry of this.#cached.splice(position, count)) this.#cachedBytes -= entryBytes(entry);
   }
 
   #position(index: number): number {
@@ -117,7 +117,7 @@ export function recordKey(firstIndex: number): string {
 }
 
 /** A record ends where the next one starts. */
-export interface LogRecordPlace {
+export interface LogRecordInfo {
   readonly first: number;
   readonly bytes: number;
 }
@@ -126,12 +126,12 @@ export interface LogRecordPlace {
 export class LogRecords {
   readonly #encoder: BlockEncoder;
   /** In index order. */
-  readonly #places: LogRecordPlace[];
+  readonly #records: LogRecordInfo[];
   #bytes: number;
 
-  constructor(encoder: BlockEncoder, found: readonly LogRecordPlace[]) {
+  constructor(encoder: BlockEncoder, found: readonly LogRecordInfo[]) {
     this.#encoder = encoder;
-    this.#places = [...found];
+    this.#records = [...found];
     this.#bytes = found.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
@@ -143,21 +143,21 @@ export class LogRecords {
   /** Finds the record that holds `index`. `end` is the next record's first index, or undefined for the last record. */
   around(index: number): { readonly first: number; readonly end: number | undefined } | undefined {
     const position = this.#lastAtMost(index);
-    const place = this.#places[position];
-    return place && { first: place.first, end: this.#places[position + 1]?.first };
+    const record = this.#records[position];
+    return record && { first: record.first, end: this.#records[position + 1]?.first };
   }
 
   /** Appends entries, overwriting any from their first index on. */
   put(chainBefore: number, entries: readonly LogEntry[]): Write[] {
     const kept = this.#lastAtMost((entries[0]?.index ?? Number.POSITIVE_INFINITY) - 1) + 1;
-    const writes = this.#drop(kept, this.#places.length - kept);
+    const writes = this.#drop(kept, this.#records.length - kept);
     let chain = chainBefore;
     for (let from = 0; from < entries.length; ) {
       const block = limitBytes(entries, from, entries.length, RECORD_BYTES_MAX);
       const first = (block[0] as LogEntry).index;
       const value = this.#encoder.encode(chain, block);
       writes.push({ type: 'put', key: recordKey(first), value });
-      this.#places.push({ first, bytes: value.length });
+      this.#records.push({ first, bytes: value.length });
       this.#bytes += value.length;
       chain = (block[block.length - 1] as LogEntry).chain;
       from += block.length;
@@ -171,7 +171,7 @@ export class LogRecords {
    */
   beginAbove(index: number): number | undefined {
     const dropped = Math.min(this.#lastAtMost(index + 1), RECORDS_PER_COMPACTION);
-    return dropped > 0 ? this.#places[dropped]?.first : undefined;
+    return dropped > 0 ? this.#records[dropped]?.first : undefined;
   }
 
   /** `begin` must come from `beginAbove`. */
@@ -180,11 +180,11 @@ export class LogRecords {
   }
 
   dropAll(): Write[] {
-    return this.#drop(0, this.#places.length);
+    return this.#drop(0, this.#records.length);
   }
 
   #drop(position: number, count: number): Write[] {
-    return this.#places.splice(position, count).map(({ first, bytes }) => {
+    return this.#records.splice(position, count).map(({ first, bytes }) => {
       this.#bytes -= bytes;
       return { type: 'delete', key: recordKey(first) };
     });
@@ -193,10 +193,10 @@ export class LogRecords {
   /** Returns the position of the last record that starts at or before `index`, or -1. */
   #lastAtMost(index: number): number {
     let low = 0;
-    let high = this.#places.length;
+    let high = this.#records.length;
     while (low < high) {
       const middle = (low + high) >> 1;
-      if ((this.#places[middle] as LogRecordPlace).first <= index) low = middle + 1;
+      if ((this.#records[middle] as LogRecordInfo).first <= index) low = middle + 1;
       else high = middle;
     }
     return low - 1;

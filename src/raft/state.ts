@@ -8,10 +8,10 @@ import type {
   AppendAnswer,
   CoreRole,
   HardState,
-  HeardLogs,
   HeartbeatAnswer,
   LogEntry,
   Message,
+  PeerIndexes,
   ReadRequest,
   ReadResult,
   ReadWork,
@@ -57,7 +57,7 @@ export interface RaftOptions {
   /** The log has lost acknowledged entries, so this server does not vote until `healed`. */
   readonly isWounded?: boolean;
   /** The persisted peer indexes, for rollback detection. Default: none. */
-  readonly peerIndexes?: HeardLogs;
+  readonly peerIndexes?: PeerIndexes;
   /** Random by default, so that a response to an earlier incarnation cannot match a new read. */
   readonly firstReadId?: number;
 }
@@ -70,7 +70,7 @@ interface Transfer {
   readonly elapsed: number;
 }
 
-interface Wound {
+interface LogRecovery {
   /** The ID of the read request sent to the leader. */
   readonly readId: number;
   /** The index that the log must reach, or null until the leader responds. */
@@ -128,7 +128,7 @@ export class RaftState {
   /** This server has lost acknowledged entries and is recovering them. */
   isWounded: boolean;
   /** The progress of that recovery. */
-  wound: Wound | null = null;
+  wound: LogRecovery | null = null;
   nextReadId: number;
   readonly peerIndexes: Map<string, number>;
   /** Whether `peerIndexes` has changed since it was last persisted. */
@@ -173,7 +173,7 @@ export class RaftState {
     this.peerIndexes = new Map(options.peerIndexes);
     this.needsState = options.appliedIndex < base.index;
     this.nextReadId = options.firstReadId ?? randomInteger(options.random, 1, READ_IDS);
-    this.#drawElectionTimeout();
+    this.#randomizeElectionTimeout();
   }
 
   /** Includes the outgoing voters of a joint configuration. */
@@ -208,7 +208,7 @@ export class RaftState {
     this.isLeaderGone = false;
     if (this.fastElections === 0) return;
     this.fastElections = 0;
-    this.#drawElectionTimeout();
+    this.#randomizeElectionTimeout();
   }
 
   becomePreCandidate(): void {
@@ -217,7 +217,7 @@ export class RaftState {
     this.votes.clear();
     this.role = 'pre-candidate';
     this.leader = null;
-    if (this.fastElections > 0) this.#hurryOn();
+    if (this.fastElections > 0) this.#countFastElection();
   }
 
   becomeCandidate(): void {
@@ -252,7 +252,7 @@ export class RaftState {
 
   /** The disk is stalled, so this server cannot acknowledge entries and must not count as active. */
   get isDiskHanging(): boolean {
-    return Math.max(this.stalledTicks, this.snapshotStalledTicks) > HANGING_TIMEOUTS * this.limits.electionTicks;
+    return Math.max(this.stalledTicks, this.snapshotStalledTicks) > STALL_TIMEOUTS * this.limits.electionTicks;
   }
 
   get isConfigurationCommitted(): boolean {
@@ -301,7 +301,7 @@ export class RaftState {
     this.electionElapsed = 0;
     this.isLeaderGone = false;
     this.heartbeatElapsed = 0;
-    this.#drawElectionTimeout();
+    this.#randomizeElectionTimeout();
     this.votes.clear();
     this.progress.clear();
     this.uncommitted = [];
@@ -314,22 +314,22 @@ export class RaftState {
   }
 
   /** Counts a fast retry, and returns to the normal timeout after a few failures. */
-  #hurryOn(): void {
-    this.fastElections = this.fastElections < HURRIED_ELECTIONS_MAX ? this.fastElections + 1 : 0;
-    this.#drawElectionTimeout();
+  #countFastElection(): void {
+    this.fastElections = this.fastElections < FAST_ELECTIONS_MAX ? this.fastElections + 1 : 0;
+    this.#randomizeElectionTimeout();
   }
 
-  #drawElectionTimeout(): void {
+  #randomizeElectionTimeout(): void {
     const { electionTicks } = this.limits;
-    const hurried = this.fastElections;
+    const retries = this.fastElections;
     // At least two ticks, since the first may come immediately. The range widens with each retry to break split votes.
-    if (hurried > 0) this.electionTimeout = randomInteger(this.random, 2, 2 + hurried);
+    if (retries > 0) this.electionTimeout = randomInteger(this.random, 2, 2 + retries);
     else this.electionTimeout = randomInteger(this.random, electionTicks, 2 * electionTicks - 1);
   }
 }
 
-const HURRIED_ELECTIONS_MAX = 5;
+const FAST_ELECTIONS_MAX = 5;
 /** Election timeouts before a write counts as stalled. A disk under load can take seconds. */
-const HANGING_TIMEOUTS = 10;
+const STALL_TIMEOUTS = 10;
 /** Half the range of a u48, which leaves space to count up from the first ID. */
 const READ_IDS = 2 ** 47;

@@ -12,7 +12,7 @@ export class TickTimer {
   /** When the last tick was due. */
   #lastMs: number;
   /** How late the next tick may be. */
-  #patienceMs = 0;
+  #slackMs = 0;
   #timer: Timer | null = null;
 
   /** `after` schedules a message on which the actor calls `take`. */
@@ -26,7 +26,7 @@ export class TickTimer {
 
   /** True if a heartbeat is late or the timer's message has not been delivered. */
   get isLate(): boolean {
-    return this.#clock.monotonic() - this.#lastMs >= this.tickMs + (this.#patienceMs || this.tickMs);
+    return this.#clock.monotonic() - this.#lastMs >= this.tickMs + (this.#slackMs || this.tickMs);
   }
 
   /**
@@ -36,8 +36,8 @@ export class TickTimer {
   take(): number {
     const nowMs = this.#clock.monotonic();
     // No heartbeat came. Shift the schedule, so that timeouts last as long as with a plain timer.
-    this.#lastMs += this.#patienceMs;
-    this.#patienceMs = 0;
+    this.#lastMs += this.#slackMs;
+    this.#slackMs = 0;
     const due = Math.max(0, Math.floor((nowMs - this.#lastMs) / this.tickMs));
     const ticks = Math.min(due, CATCH_UP_TICKS_MAX);
     this.#lastMs = due > ticks ? nowMs : this.#lastMs + ticks * this.tickMs;
@@ -49,17 +49,17 @@ export class TickTimer {
   takeWithHeartbeat(): boolean {
     const toleranceMs = this.tickMs / 2;
     const isDue = Math.abs(this.#lastMs + this.tickMs - this.#clock.monotonic()) <= toleranceMs;
-    if (!isDue && this.#patienceMs > 0) return false;
+    if (!isDue && this.#slackMs > 0) return false;
     if (isDue) this.#lastMs += this.tickMs;
-    this.#patienceMs = toleranceMs;
+    this.#slackMs = toleranceMs;
     this.#arm();
     return isDue;
   }
 
   #arm(): void {
     this.#timer?.cancel();
-    const ticks = this.#patienceMs > 0 ? 2 : 1;
-    const delayMs = this.#lastMs + ticks * this.tickMs + this.#patienceMs - this.#clock.monotonic();
+    const ticks = this.#slackMs > 0 ? 2 : 1;
+    const delayMs = this.#lastMs + ticks * this.tickMs + this.#slackMs - this.#clock.monotonic();
     this.#timer = this.#after(Math.max(1, delayMs));
   }
 }

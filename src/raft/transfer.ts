@@ -7,14 +7,14 @@ import { sendAppend } from './replication.ts';
 import type { RaftState } from './state.ts';
 
 /** Starts a transfer to `target` or the most up-to-date follower. Returns false if no transfer is possible. */
-export function beginTransfer(state: RaftState, target: string | null): boolean {
+export function startTransfer(state: RaftState, target: string | null): boolean {
   const isPossible = state.role === 'leader' && !state.isAlone;
   if (!isPossible || (target !== null && !canTakeOver(state, target))) return false;
   // A second request neither extends nor redirects the transfer, unless it specifies another target.
   if (state.transfer !== null && (target === null || target === state.transfer.target)) return true;
-  const chosen = target ?? furthestFollower(state);
+  const chosen = target ?? mostUpToDateFollower(state);
   state.transfer = { target: chosen, isNamed: target !== null, elapsed: 0 };
-  if (chosen !== null && !tellIfLevel(state, chosen)) sendAppend(state, chosen, true);
+  if (chosen !== null && !sendTimeoutNowIfCaughtUp(state, chosen)) sendAppend(state, chosen, true);
   return true;
 }
 
@@ -23,11 +23,11 @@ export function continueTransfer(state: RaftState, peer: string): void {
   const { transfer } = state;
   if (transfer === null || peer === state.id) return;
   if (transfer.target === null && canTakeOver(state, peer)) state.transfer = { ...transfer, target: peer };
-  if (state.transfer?.target === peer) tellIfLevel(state, peer);
+  if (state.transfer?.target === peer) sendTimeoutNowIfCaughtUp(state, peer);
 }
 
 /** Drops an unreachable target. If the caller chose it, the transfer ends; otherwise another follower replaces it. */
-export function leaveTarget(state: RaftState, peer: string): void {
+export function dropTransferTarget(state: RaftState, peer: string): void {
   if (state.transfer?.target !== peer) return;
   state.transfer = state.transfer.isNamed ? null : { ...state.transfer, target: null };
 }
@@ -39,9 +39,9 @@ export function reviewTransfer(state: RaftState): void {
 }
 
 /** Before stepping down, tells an up-to-date follower to campaign, which saves an election timeout. */
-export function nameSuccessor(state: RaftState): void {
-  const successor = furthestFollower(state);
-  if (successor !== null) tellIfLevel(state, successor);
+export function handOverToSuccessor(state: RaftState): void {
+  const successor = mostUpToDateFollower(state);
+  if (successor !== null) sendTimeoutNowIfCaughtUp(state, successor);
 }
 
 export function tickTransfer(state: RaftState): void {
@@ -58,7 +58,7 @@ function canTakeOver(state: RaftState, peer: string): boolean {
 }
 
 /** Returns null if no eligible follower has responded since the last quorum check. */
-function furthestFollower(state: RaftState): string | null {
+function mostUpToDateFollower(state: RaftState): string | null {
   const active = [...state.progress].filter(
     ([peer, progress]) => progress.isRecentlyActive && canTakeOver(state, peer),
   );
@@ -66,7 +66,7 @@ function furthestFollower(state: RaftState): string | null {
   return best?.[0] ?? null;
 }
 
-function tellIfLevel(state: RaftState, to: string): boolean {
+function sendTimeoutNowIfCaughtUp(state: RaftState, to: string): boolean {
   if (state.progressOf(to).match < state.log.lastIndex) return false;
   state.send({ type: 'timeout-now', from: state.id, to, term: state.term });
   return true;

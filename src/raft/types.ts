@@ -1,5 +1,5 @@
 /** The core's data types: log entries, messages between peers, and the work it hands to the raft actor. */
-import type { PlacedConfiguration } from './configuration.ts';
+import type { IndexedConfiguration } from './configuration.ts';
 import type { Entry } from './raft-protocol.ts';
 
 export interface EntryId {
@@ -18,7 +18,7 @@ export const UNKNOWN_CHAIN = -1;
 /** The point to which a log is reset, with the configuration in effect there. */
 export interface LogReset {
   readonly point: LogPoint;
-  readonly configuration: PlacedConfiguration;
+  readonly configuration: IndexedConfiguration;
 }
 
 /** `chain` hashes the previous entry's chain hash and this entry's content. */
@@ -34,7 +34,7 @@ export interface HardState {
 }
 
 /** The highest index known to be durable and committed on each peer, by node ID. */
-export type HeardLogs = ReadonlyMap<string, number>;
+export type PeerIndexes = ReadonlyMap<string, number>;
 
 /** Evidence of a rollback: peer `from` saw this server's log reach `heard`, but it now ends at `last`. */
 export interface Rollback {
@@ -170,7 +170,7 @@ export interface AppendWork {
   readonly answers: readonly Message[];
   readonly receipt: Receipt;
   /** Peer indexes to persist, if any. */
-  readonly peerIndexes?: HeardLogs;
+  readonly peerIndexes?: PeerIndexes;
 }
 
 /** Entries to read from disk and pass to `entriesRead`. `target` is a follower, or null for the state machine. */
@@ -189,7 +189,7 @@ export interface ReadResult {
 }
 
 /** How much work the actor can accept right now. */
-export interface Room {
+export interface ReadyCapacity {
   /** Whether another write may be issued. */
   readonly append: boolean;
   readonly committedBytes: number;
@@ -218,7 +218,7 @@ export interface StableLog {
   readonly base: LogPoint;
   readonly lastIndex: number;
   /** The configuration in effect at `base`, then all later durable ones in index order. */
-  readonly configurations: readonly PlacedConfiguration[];
+  readonly configurations: readonly IndexedConfiguration[];
   /** Requires `base.index <= index <= lastIndex`. */
   term(index: number): number;
   chain(index: number): number;

@@ -4,10 +4,10 @@
  * type, a wrong length or a corrupt block.
  */
 import { crc32 } from 'node:zlib';
-import { putPlaced, takePlaced } from './ballot.ts';
+import { readIndexedConfiguration, writeIndexedConfiguration } from './ballot.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
-import type { PlacedConfiguration } from './configuration.ts';
-import { putPoint, takePoint } from './log-head.ts';
+import type { IndexedConfiguration } from './configuration.ts';
+import { readLogPoint, writeLogPoint } from './log-head.ts';
 import type { BlockEncoder } from './log-record.ts';
 import type { LogPoint, Message } from './types.ts';
 
@@ -21,7 +21,7 @@ export interface SnapshotChunk {
   readonly offset: number;
   readonly isLast: boolean;
   /** The configuration in effect at `point`; only in the first chunk. */
-  readonly configuration: PlacedConfiguration | null;
+  readonly configuration: IndexedConfiguration | null;
   readonly data: Uint8Array;
 }
 
@@ -50,11 +50,11 @@ export function encodeMessage(message: Message, blocks: BlockEncoder): Buffer {
       const { previous, entries, commit, isCommitOnly } = message;
       const block = entries.length === 0 ? NOTHING : blocks.encode(previous.chain, entries);
       const writer = start(isCommitOnly ? TYPE.commitOnly : TYPE.append, term, APPEND_BYTES + block.length);
-      return putPoint(writer, previous).u48(commit).put(block).end();
+      return writeLogPoint(writer, previous).u48(commit).put(block).end();
     }
     case 'append-answer': {
       const { index, hint, isRejected, isWounded } = message;
-      const flags = (isRejected ? REJECTED : 0) | (isWounded ? WOUNDED : 0);
+      const flags = (isRejected ? REJECTED : 0) | (isWounded ? RECOVERING : 0);
       return start(TYPE.appendAnswer, term).u8(flags).u48(index).u48(hint.index).u48(hint.term).end();
     }
     case 'vote-request': {
@@ -76,13 +76,13 @@ export function encodeMessage(message: Message, blocks: BlockEncoder): Buffer {
       const { position, isWounded } = message;
       if (position === 0 && !isWounded) return start(TYPE.heartbeatAnswer, term).end();
       return start(TYPE.roundHeartbeatAnswer, term)
-        .u8(isWounded ? WOUNDED : 0)
+        .u8(isWounded ? RECOVERING : 0)
         .u48(position)
         .end();
     }
     case 'read-request':
       return start(TYPE.readRequest, term)
-        .u8(message.isWounded ? WOUNDED : 0)
+        .u8(message.isWounded ? RECOVERING : 0)
         .u48(message.id)
         .end();
     case 'read-answer':
@@ -93,7 +93,7 @@ export function encodeMessage(message: Message, blocks: BlockEncoder): Buffer {
       // Encoded as an append response for term 0, which older builds ignore.
       const { held, heard, isIdle } = message;
       return start(TYPE.appendAnswer, NO_TERM)
-        .u8(isIdle ? CALM : 0)
+        .u8(isIdle ? IDLE : 0)
         .u48(held)
         .u48(heard)
         .u48(term)
@@ -114,26 +114,26 @@ function read(reader: ByteReader, from: string, to: string, blocks: BlockEncoder
   const [type, term] = [reader.u8(), reader.u48()];
   switch (type) {
     case TYPE.append: {
-      const [previous, commit] = [takePoint(reader), reader.u48()];
+      const [previous, commit] = [readLogPoint(reader), reader.u48()];
       if (reader.isAtEnd) return { type: 'append', from, to, term, previous, entries: [], commit };
       const block = blocks.decode(reader.take());
       if (block?.entries[0]?.index !== previous.index + 1 || block.chainBefore !== previous.chain) return undefined;
       return { type: 'append', from, to, term, previous, entries: block.entries, commit };
     }
     case TYPE.commitOnly: {
-      const previous = takePoint(reader);
+      const previous = readLogPoint(reader);
       return { type: 'append', from, to, term, previous, entries: [], commit: reader.u48(), isCommitOnly: true };
     }
     case TYPE.appendAnswer: {
       const [flags, index] = [reader.u8(), reader.u48()];
-      if (flags > (REJECTED | WOUNDED)) return undefined;
+      if (flags > (REJECTED | RECOVERING)) return undefined;
       const hint = { index: reader.u48(), term: reader.u48() };
       if (term === NO_TERM) {
         const probe = { type: 'probe', from, to, term: hint.term, held: index, heard: hint.index } as const;
-        return (flags & CALM) === 0 ? probe : { ...probe, isIdle: true };
+        return (flags & IDLE) === 0 ? probe : { ...probe, isIdle: true };
       }
       const isRejected = (flags & REJECTED) !== 0;
-      return { type: 'append-answer', from, to, term, index, isRejected, hint, ...woundOf(flags) };
+      return { type: 'append-answer', from, to, term, index, isRejected, hint, ...recoveryFlagOf(flags) };
     }
     case TYPE.voteRequest: {
       const flags = reader.u8();
@@ -155,13 +155,13 @@ function read(reader: ByteReader, from: string, to: string, blocks: BlockEncoder
       return { type: 'heartbeat-answer', from, to, term, position: 0 };
     case TYPE.roundHeartbeatAnswer: {
       const flags = reader.u8();
-      if (flags !== 0 && flags !== WOUNDED) return undefined;
-      return { type: 'heartbeat-answer', from, to, term, position: reader.u48(), ...woundOf(flags) };
+      if (flags !== 0 && flags !== RECOVERING) return undefined;
+      return { type: 'heartbeat-answer', from, to, term, position: reader.u48(), ...recoveryFlagOf(flags) };
     }
     case TYPE.readRequest: {
       const flags = reader.u8();
-      if (flags !== 0 && flags !== WOUNDED) return undefined;
-      return { type: 'read-request', from, to, term, id: reader.u48(), ...woundOf(flags) };
+      if (flags !== 0 && flags !== RECOVERING) return undefined;
+      return { type: 'read-request', from, to, term, id: reader.u48(), ...recoveryFlagOf(flags) };
     }
     case TYPE.readAnswer:
       return { type: 'read-answer', from, to, term, id: reader.u48(), index: reader.u48() };
@@ -183,17 +183,21 @@ export function encodeTransfer(message: Transfer): Buffer {
     return writer.u8(OUTCOMES.indexOf(outcome)).end();
   }
   const { point, transfer, offset, isLast, configuration, data } = message;
-  const placed = configuration === null ? NOTHING : putPlaced(new ByteWriter(), configuration).end();
-  const hasPlaced = placed.length > 0 ? PLACED : 0;
-  const writer = putPoint(start(TYPE.snapshotChunk, term, CHUNK_BYTES + placed.length + data.length), point);
+  const configurationBytes =
+    configuration === null ? NOTHING : writeIndexedConfiguration(new ByteWriter(), configuration).end();
+  const configurationFlag = configurationBytes.length > 0 ? HAS_CONFIGURATION : 0;
+  const writer = writeLogPoint(
+    start(TYPE.snapshotChunk, term, CHUNK_BYTES + configurationBytes.length + data.length),
+    point,
+  );
   writer
     .u48(transfer)
     .u48(offset)
-    .u8((isLast ? LAST : 0) | hasPlaced);
+    .u8((isLast ? LAST : 0) | configurationFlag);
   // The checksum also covers the flag that says whether there is a configuration.
   return writer
-    .u32(crc32(data, crc32(placed, hasPlaced)))
-    .put(placed)
+    .u32(crc32(data, crc32(configurationBytes, configurationFlag)))
+    .put(configurationBytes)
     .put(data)
     .end();
 }
@@ -213,23 +217,23 @@ function readTransfer(reader: ByteReader): Transfer | undefined {
   }
   if (type !== TYPE.snapshotChunk) return undefined;
   const [point, transfer, offset, flags, crc] = [
-    takePoint(reader),
+    readLogPoint(reader),
     reader.u48(),
     reader.u48(),
     reader.u8(),
     reader.u32(),
   ];
   const body = reader.take();
-  if (flags > (LAST | PLACED) || crc32(body, flags & PLACED) !== crc) return undefined;
+  if (flags > (LAST | HAS_CONFIGURATION) || crc32(body, flags & HAS_CONFIGURATION) !== crc) return undefined;
   const content = new ByteReader(body);
-  const configuration = (flags & PLACED) === 0 ? null : takePlaced(content);
+  const configuration = (flags & HAS_CONFIGURATION) === 0 ? null : readIndexedConfiguration(content);
   if (configuration === undefined) return undefined;
   const isLast = (flags & LAST) !== 0;
   return { type: 'snapshot-chunk', term, point, transfer, offset, isLast, configuration, data: content.take() };
 }
 
-function woundOf(flags: number): { isWounded?: true } {
-  return (flags & WOUNDED) === 0 ? {} : { isWounded: true };
+function recoveryFlagOf(flags: number): { isWounded?: true } {
+  return (flags & RECOVERING) === 0 ? {} : { isWounded: true };
 }
 
 function start(type: number, term: number, capacity = SHORT_BYTES): ByteWriter {
@@ -251,11 +255,11 @@ const NOTHING = new Uint8Array(0);
 /** No leader ever has term 0. */
 const NO_TERM = 0;
 /** A probe flag; older builds ignore the flags of probes. */
-const CALM = 1;
+const IDLE = 1;
 const REJECTED = 1;
-const WOUNDED = 2;
+const RECOVERING = 2;
 const LAST = 1;
-const PLACED = 2;
+const HAS_CONFIGURATION = 2;
 const OUTCOMES = ['next', 'done', 'failed'] as const;
 const TYPE = {
   append: 1,

@@ -1,8 +1,8 @@
 /** Collects the next write and the next committed entries for `Raft.ready`. Each is returned only once. */
-import { takeHeardLogs } from './heard-logs.ts';
+import { takePeerIndexes } from './heard-logs.ts';
 import { limitBytes } from './log.ts';
 import type { RaftState } from './state.ts';
-import type { AppendWork, LogEntry, Room } from './types.ts';
+import type { AppendWork, LogEntry, ReadyCapacity } from './types.ts';
 
 export function takeAppend(state: RaftState): AppendWork | null {
   const { unstable, lastIndex } = state.log;
@@ -11,7 +11,7 @@ export function takeAppend(state: RaftState): AppendWork | null {
   const point = unstable.isSnapshotInProgress ? null : unstable.snapshot;
   const reset = point === null ? null : { point, configuration: state.log.configurations.at(point.index) };
   const isChanged = term !== state.issuedHardState.term || vote !== state.issuedHardState.vote;
-  const peerIndexes = takeHeardLogs(state);
+  const peerIndexes = takePeerIndexes(state);
   const isWrite = entries.length > 0 || reset !== null || isChanged || peerIndexes !== null;
   if (!isWrite && state.answers.length === 0) return null;
   // The commit index is persisted only with other writes. It is not worth its own sync, because the leader resends it.
@@ -30,23 +30,23 @@ export function takeAppend(state: RaftState): AppendWork | null {
   return peerIndexes === null ? work : { ...work, peerIndexes };
 }
 
-export function takeCommitted(state: RaftState, room: Room): readonly LogEntry[] {
+export function takeCommitted(state: RaftState, capacity: ReadyCapacity): readonly LogEntry[] {
   const { log } = state;
   if (state.isInstalling || state.needsState) return NO_ENTRIES;
-  if (room.committedEntries <= 0 || room.committedBytes <= 0) return NO_ENTRIES;
+  if (capacity.committedEntries <= 0 || capacity.committedBytes <= 0) return NO_ENTRIES;
   const low = log.delivered + 1;
-  const high = Math.min(log.deliverableEnd, low + room.committedEntries);
+  const high = Math.min(log.deliverableEnd, low + capacity.committedEntries);
   if (low >= high || state.isReadingToDeliver) return NO_ENTRIES;
   let entries: readonly LogEntry[] | undefined;
   if (state.readEntries[0]?.index === low) {
-    entries = limitBytes(state.readEntries, 0, Math.min(high - low, state.readEntries.length), room.committedBytes);
+    entries = limitBytes(state.readEntries, 0, Math.min(high - low, state.readEntries.length), capacity.committedBytes);
     state.readEntries = [];
   } else {
-    entries = log.slice(low, high, room.committedBytes);
+    entries = log.slice(low, high, capacity.committedBytes);
   }
   if (entries === undefined) {
     state.isReadingToDeliver = true;
-    const bytesMax = Math.min(room.committedBytes, state.limits.appendBytesMax);
+    const bytesMax = Math.min(capacity.committedBytes, state.limits.appendBytesMax);
     state.reads.push({ target: null, term: state.term, low, high, bytesMax });
     return NO_ENTRIES;
   }

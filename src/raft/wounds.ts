@@ -13,7 +13,7 @@ import type { RaftState } from './state.ts';
 import { UNKNOWN_CHAIN } from './types.ts';
 
 /** Leader only: records from a response whether the follower is recovering. */
-export function noteWound(progress: Progress, answer: { readonly isWounded?: true }): void {
+export function recordRecoveryState(progress: Progress, answer: { readonly isWounded?: true }): void {
   const isWounded = answer.isWounded === true;
   if (isWounded === progress.isWounded) return;
   progress.isWounded = isWounded;
@@ -22,13 +22,13 @@ export function noteWound(progress: Progress, answer: { readonly isWounded?: tru
 }
 
 /** Leader only: handles a recovery request. Always resets the progress, since the follower may have lost more. */
-export function noteWoundedLife(progress: Progress): void {
+export function restartPeerRecovery(progress: Progress): void {
   progress.isWounded = true;
   progress.restart();
 }
 
 /** Asks the leader which index the log must reach. Called on every tick, so it retries until there is a response. */
-export function askHowFar(state: RaftState): void {
+export function requestRecoveryIndex(state: RaftState): void {
   const { id: from, leader: to, role, term } = state;
   if (!state.isWounded || role !== 'follower' || to === null || (state.wound?.index ?? null) !== null) return;
   if (state.wound === null) {
@@ -39,15 +39,15 @@ export function askHowFar(state: RaftState): void {
 }
 
 /** Returns true if the response belongs to the recovery. Its index is committed, so it holds under later leaders. */
-export function learnHowFar(state: RaftState, id: number, index: number): boolean {
+export function acceptRecoveryIndex(state: RaftState, id: number, index: number): boolean {
   if (state.wound?.readId !== id) return false;
   if (state.wound.index === null) state.wound = { ...state.wound, index };
-  checkHealed(state);
+  checkRecovered(state);
   return true;
 }
 
 /** Call after each step that may have advanced the durable or committed index. */
-export function checkHealed(state: RaftState): void {
+export function checkRecovered(state: RaftState): void {
   const { wound } = state;
   if (wound === null || wound.index === null || wound.isHealed || state.log.deliverableEnd <= wound.index) return;
   // Wait until the leader has supplied the chain hash at the base.

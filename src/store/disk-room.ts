@@ -1,8 +1,8 @@
 import type { Log, Metrics } from '../base/telemetry.ts';
 import type { Disk } from './disk.ts';
-import { type Room, roomText, type Shortage, shortageOf } from './shortage.ts';
+import { type DiskSpace, formatFreeSpace, type Shortage, shortageOf } from './shortage.ts';
 
-export interface DiskRoomOptions {
+export interface DiskSpaceMonitorOptions {
   readonly disk: Pick<Disk, 'room' | 'label'>;
   /** Less free space than this is a shortage; 0 disables the check. */
   readonly minFreeBytes: number;
@@ -11,14 +11,14 @@ export interface DiskRoomOptions {
 }
 
 /** Monitors free disk space. Each poll returns the previous measurement, so a stalled disk blocks no caller. */
-export class DiskRoom {
-  readonly #options: DiskRoomOptions;
+export class DiskSpaceMonitor {
+  readonly #options: DiskSpaceMonitorOptions;
   #shortage: Shortage | null = null;
-  #isAsking = false;
+  #isMeasuring = false;
   /** Polls to skip, because there is too much free space to run out meanwhile. */
-  #spared = 0;
+  #pollsToSkip = 0;
 
-  constructor(options: DiskRoomOptions) {
+  constructor(options: DiskSpaceMonitorOptions) {
     this.#options = options;
     this.look();
   }
@@ -29,41 +29,41 @@ export class DiskRoom {
   }
 
   look(): Shortage | null {
-    if (this.#spared > 0) this.#spared -= 1;
-    else if (!this.#isAsking) {
-      this.#isAsking = true;
-      void this.#ask();
+    if (this.#pollsToSkip > 0) this.#pollsToSkip -= 1;
+    else if (!this.#isMeasuring) {
+      this.#isMeasuring = true;
+      void this.#measure();
     }
     return this.#shortage;
   }
 
-  async #ask(): Promise<void> {
+  async #measure(): Promise<void> {
     const { disk, metrics } = this.#options;
     try {
       const room = await disk.room();
       metrics.gauge('carillon_disk_free_bytes', room.freeBytes);
       if (room.sizeBytes !== undefined) metrics.gauge('carillon_disk_size_bytes', room.sizeBytes);
       if (room.freeFiles !== undefined) metrics.gauge('carillon_disk_free_files', room.freeFiles);
-      this.#judge(room);
-      if (shortageOf(room, this.#options.minFreeBytes + AMPLE_BYTES, null) === null) this.#spared = SPARED_LOOKS;
+      this.#update(room);
+      if (shortageOf(room, this.#options.minFreeBytes + AMPLE_BYTES, null) === null) this.#pollsToSkip = SKIPPED_POLLS;
     } catch {
       // Keep the last measurement. A failing disk stops the node on its next write.
     } finally {
-      this.#isAsking = false;
+      this.#isMeasuring = false;
     }
   }
 
-  #judge(room: Room): void {
+  #update(room: DiskSpace): void {
     const { disk, minFreeBytes, log } = this.#options;
     const last = this.#shortage;
     this.#shortage = shortageOf(room, minFreeBytes, last);
     if (last?.isScarce === this.#shortage?.isScarce) return;
     const place = `on the disk of ${disk.label}`;
     if (this.#shortage === null) {
-      log.info(`there is enough space again ${place}: ${roomText({ freeBytes: room.freeBytes })} are free`);
+      log.info(`there is enough space again ${place}: ${formatFreeSpace({ freeBytes: room.freeBytes })} are free`);
       return;
     }
-    const free = `only ${roomText(this.#shortage)} are free ${place}`;
+    const free = `only ${formatFreeSpace(this.#shortage)} are free ${place}`;
     if (this.#shortage.isScarce) log.warn(`${free}: no work starts on this node until you free up space`);
     else
       log.warn(
@@ -74,4 +74,4 @@ export class DiskRoom {
 
 /** More than a disk can write in five seconds. */
 const AMPLE_BYTES = 16 * 2 ** 30;
-const SPARED_LOOKS = 4;
+const SKIPPED_POLLS = 4;

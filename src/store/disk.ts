@@ -1,6 +1,6 @@
 import { strict as assert } from 'node:assert';
 import type { Journal } from './journal.ts';
-import type { Room } from './shortage.ts';
+import type { DiskSpace } from './shortage.ts';
 import type { Storage } from './storage.ts';
 
 /**
@@ -25,7 +25,7 @@ export interface Disk {
   /** Atomic and durable: writes a temporary file, syncs it, renames it and syncs the directory. */
   replaceFile(name: string, content: Uint8Array): Promise<void>;
   /** Returns the free space; `freeBytes` is Infinity if it is unknown. */
-  room(): Promise<Room>;
+  room(): Promise<DiskSpace>;
   /** Releases the lock. */
   close(): Promise<void>;
 }

@@ -2,20 +2,20 @@
 import { CodedError, messageOf } from '../base/errors.ts';
 
 /** A full disk or quota, an I/O error, or too few file descriptors or memory. */
-const PASSING_CODES: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT', 'EIO', 'EMFILE', 'ENFILE', 'ENOMEM']);
+const TRANSIENT_CODES: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT', 'EIO', 'EMFILE', 'ENFILE', 'ENOMEM']);
 /** LevelDB reports the same errors only as text. */
-const PASSING_TEXT =
+const TRANSIENT_TEXT =
   /No space left on device|Disk quota exceeded|Input\/output error|Too many open files|Cannot allocate memory/;
 
 /** Returns `storage-failed` if a supervisor should restart the node, and `directory-unusable` otherwise. */
 export function openError(what: string, cause: unknown): CodedError {
   const text = messageOf(cause);
-  const isPassing = PASSING_CODES.has(codeOf(cause)) || PASSING_TEXT.test(text);
-  return new CodedError(isPassing ? 'storage-failed' : 'directory-unusable', `${what}: ${text}`, { cause });
+  const isTransient = TRANSIENT_CODES.has(codeOf(cause)) || TRANSIENT_TEXT.test(text);
+  return new CodedError(isTransient ? 'storage-failed' : 'directory-unusable', `${what}: ${text}`, { cause });
 }
 
 /** True if LevelDB reports corruption, which neither waiting nor a restart fixes. */
-export function isDamage(error: unknown): boolean {
+export function isCorruptionError(error: unknown): boolean {
   for (let cause = error; cause instanceof Error; cause = cause.cause) {
     if ('code' in cause && cause.code === 'LEVEL_CORRUPTION') return true;
   }

@@ -2,7 +2,7 @@
 import { crc32 } from 'node:zlib';
 import { RECORD_HEADER_BYTES, type SegmentOperation, sizeOf } from './segment-record.ts';
 
-export interface RowPlace {
+export interface RowLocation {
   readonly segment: number;
   readonly offset: number;
   readonly length: number;
@@ -10,7 +10,7 @@ export interface RowPlace {
 }
 
 export class SegmentIndex {
-  readonly #places = new Map<string, RowPlace>();
+  readonly #locations = new Map<string, RowLocation>();
   /** The number of live rows in each segment. */
   readonly #rows = new Map<number, number>();
   #liveBytes = 0;
@@ -20,21 +20,21 @@ export class SegmentIndex {
     return this.#liveBytes;
   }
 
-  get(key: string): RowPlace | undefined {
-    return this.#places.get(key);
+  get(key: string): RowLocation | undefined {
+    return this.#locations.get(key);
   }
 
   /** Sorted. */
   keys(prefix: string): string[] {
-    return [...this.#places.keys()].filter((key) => key.startsWith(prefix)).sort();
+    return [...this.#locations.keys()].filter((key) => key.startsWith(prefix)).sort();
   }
 
   isEmpty(segment: number): boolean {
     return (this.#rows.get(segment) ?? 0) === 0;
   }
 
-  rowsIn(segment: number): [key: string, place: RowPlace][] {
-    return [...this.#places].filter(([, place]) => place.segment === segment);
+  rowsIn(segment: number): [key: string, place: RowLocation][] {
+    return [...this.#locations].filter(([, location]) => location.segment === segment);
   }
 
   /** Applies a durable record that begins at offset `start` in its segment. */
@@ -46,7 +46,7 @@ export class SegmentIndex {
         const { key, value } = operation;
         const length = value.byteLength;
         this.#delete(key);
-        this.#places.set(key, { segment, offset: end - length, length, crc: crc32(value) });
+        this.#locations.set(key, { segment, offset: end - length, length, crc: crc32(value) });
         this.#count(segment, 1, key.length + length);
       } else if (operation.type === 'delete') {
         this.#delete(operation.key);
@@ -69,10 +69,10 @@ export class SegmentIndex {
   }
 
   #delete(key: string): void {
-    const place = this.#places.get(key);
-    if (place === undefined) return;
-    this.#places.delete(key);
-    this.#count(place.segment, -1, -(key.length + place.length));
+    const location = this.#locations.get(key);
+    if (location === undefined) return;
+    this.#locations.delete(key);
+    this.#count(location.segment, -1, -(key.length + location.length));
   }
 
   #count(segment: number, rows: number, bytes: number): void {

@@ -1,7 +1,7 @@
 /** Decides whether a node is low on disk space. */
 
 /** A disk's free space. */
-export interface Room {
+export interface DiskSpace {
   readonly freeBytes: number;
   /** The disk's total size, if known. */
   readonly sizeBytes?: number;
@@ -10,7 +10,7 @@ export interface Room {
 }
 
 /** The state of a nearly full disk. */
-export interface Shortage extends Room {
+export interface Shortage extends DiskSpace {
   /** If inodes run out first, their equivalent at `FILE_BYTES` each. */
   readonly freeBytes: number;
   /** Below half the threshold, where the results of new work might not fit. */
@@ -18,13 +18,13 @@ export interface Shortage extends Room {
 }
 
 /** A shortage ends only 25% above its threshold, because the log and LevelDB use and free space in large steps. */
-const END_SHARE = 1.25;
+const HYSTERESIS_FACTOR = 1.25;
 
 /** Converts free inodes to bytes: 1,024 inodes count as 100 MiB. */
 const FILE_BYTES = 100 * 1024;
 
 /** Returns null if there is enough space. `last` is the previous result; a `minFreeBytes` of 0 disables the check. */
-export function shortageOf(room: Room, minFreeBytes: number, last: Shortage | null): Shortage | null {
+export function shortageOf(room: DiskSpace, minFreeBytes: number, last: Shortage | null): Shortage | null {
   const { freeFiles = Number.POSITIVE_INFINITY } = room;
   const freeBytes = Math.min(room.freeBytes, freeFiles * FILE_BYTES);
   if (!isBelow(freeBytes, minFreeBytes, last !== null)) return null;
@@ -32,11 +32,11 @@ export function shortageOf(room: Room, minFreeBytes: number, last: Shortage | nu
   return freeBytes < room.freeBytes ? { freeBytes, freeFiles, isScarce } : { freeBytes, isScarce };
 }
 
-function isBelow(freeBytes: number, boundBytes: number, wasBelow: boolean): boolean {
-  return freeBytes < (wasBelow ? END_SHARE : 1) * boundBytes;
+function isBelow(freeBytes: number, thresholdBytes: number, wasBelow: boolean): boolean {
+  return freeBytes < (wasBelow ? HYSTERESIS_FACTOR : 1) * thresholdBytes;
 }
 
 /** Formats free space in MiB, or in inodes if those run out first. */
-export function roomText({ freeBytes, freeFiles }: Room): string {
+export function formatFreeSpace({ freeBytes, freeFiles }: DiskSpace): string {
   return freeFiles === undefined ? `${Math.floor(freeBytes / 2 ** 20)} MiB` : `${freeFiles} files (inodes)`;
 }

@@ -10,13 +10,13 @@ const PARTS: readonly (readonly [part: string, folder: RegExp])[] = [
   ['results', /^node$/],
 ];
 /** The minimum time between measurements, since a large state has thousands of files. */
-const PAUSE_MS = 60_000;
+const INTERVAL_MS = 60_000;
 
 /** Measures the size of each part of a data directory in the background, and publishes it as a metric. */
 export class DataSize {
   readonly #directory: string;
   readonly #metrics: Pick<Metrics, 'gauge'>;
-  #askedMs = Number.NEGATIVE_INFINITY;
+  #measuredMs = Number.NEGATIVE_INFINITY;
 
   constructor(directory: string, metrics: Pick<Metrics, 'gauge'>) {
     this.#directory = directory;
@@ -24,8 +24,8 @@ export class DataSize {
   }
 
   look(): void {
-    if (performance.now() - this.#askedMs < PAUSE_MS) return;
-    this.#askedMs = performance.now();
+    if (performance.now() - this.#measuredMs < INTERVAL_MS) return;
+    this.#measuredMs = performance.now();
     // Keep the last measurement. A failing disk stops the node on its next write.
     this.measure().catch(() => {});
   }

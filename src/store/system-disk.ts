@@ -7,11 +7,11 @@ import { assertDiskName, type Disk } from './disk.ts';
 import type { Journal } from './journal.ts';
 import { openLevelStorage } from './level-storage.ts';
 import { codeOf, openError } from './open-error.ts';
-import type { Room } from './shortage.ts';
+import type { DiskSpace } from './shortage.ts';
 import type { Storage } from './storage.ts';
 import { openSystemJournal } from './system-journal.ts';
 import { type SystemLock, takeLock } from './system-lock.ts';
-import { SystemRoom } from './system-room.ts';
+import { SystemDiskSpace } from './system-room.ts';
 import { syncDirectory } from './system-sync.ts';
 
 export interface SystemDiskOptions {
@@ -31,7 +31,7 @@ export async function openSystemDisk(directory: string, { lock = 'take' }: Syste
     if (lock === 'shared') return new SystemDisk(path, undefined);
     const taken = await takeLock(join(path, 'lock'), path);
     try {
-      await beginLife(path);
+      await rotateStartMarker(path);
     } catch (error) {
       await taken.release();
       throw error;
@@ -64,7 +64,7 @@ async function makeDirectory(path: string): Promise<string | undefined> {
 class SystemDisk implements Disk {
   readonly label: string;
   readonly #lock: SystemLock | undefined;
-  readonly #room: SystemRoom;
+  readonly #space: SystemDiskSpace;
   /** Closed by `close`; closing a store twice is harmless. */
   readonly #opened: Pick<Storage, 'close'>[] = [];
   /** Serialises file replacements, so that the last call wins. */
@@ -74,7 +74,7 @@ class SystemDisk implements Disk {
   constructor(path: string, lock: SystemLock | undefined) {
     this.label = path;
     this.#lock = lock;
-    this.#room = new SystemRoom(path);
+    this.#space = new SystemDiskSpace(path);
   }
 
   async openStorage(name: string, memoryBytes?: number): Promise<Storage> {
@@ -110,7 +110,7 @@ class SystemDisk implements Disk {
     for (const entry of entries) {
       if (!entry.isDirectory()) continue;
       if (entry.name.endsWith(JOURNAL_SUFFIX)) names.add(entry.name.slice(0, -JOURNAL_SUFFIX.length));
-      else if (await holdsLevel(join(this.label, entry.name))) names.add(entry.name);
+      else if (await isLevelDirectory(join(this.label, entry.name))) names.add(entry.name);
     }
     return [...names].sort();
   }
@@ -144,9 +144,9 @@ class SystemDisk implements Disk {
     await replaced;
   }
 
-  async room(): Promise<Room> {
+  async room(): Promise<DiskSpace> {
     this.#path();
-    return this.#room.look();
+    return this.#space.look();
   }
 
   async close(): Promise<void> {
@@ -158,16 +158,16 @@ class SystemDisk implements Disk {
   }
 
   async #replace(path: string, content: Uint8Array): Promise<void> {
-    const draft = `${path}.new`;
+    const temporary = `${path}.new`;
     try {
-      const file = await open(draft, 'w', 0o600);
+      const file = await open(temporary, 'w', 0o600);
       try {
         await file.writeFile(content);
         await file.sync();
       } finally {
         await file.close();
       }
-      await rename(draft, path);
+      await rename(temporary, path);
       await syncDirectory(this.label);
     } catch (error) {
       throw new CodedError('storage-failed', `cannot write ${path}: ${messageOf(error)}`, { cause: error });
@@ -187,7 +187,7 @@ const JOURNAL_SUFFIX = '.journal';
 /** Matches any LevelDB file, so that a store left half-deleted by a crash is still listed and removed. */
 const LEVEL_FILE = /^(CURRENT|LOCK|LOG|MANIFEST-\d+|\d+\.(ldb|log))$/;
 
-async function holdsLevel(path: string): Promise<boolean> {
+async function isLevelDirectory(path: string): Promise<boolean> {
   try {
     return (await readdir(path)).some((name) => LEVEL_FILE.test(name));
   } catch {
@@ -201,8 +201,8 @@ async function holdsLevel(path: string): Promise<boolean> {
  * second marker, which shows that the log, state and vote may be from different times. In that case, throws
  * `directory-unusable` and changes nothing.
  */
-async function beginLife(directory: string): Promise<void> {
-  const [last, other] = (await readdir(directory)).filter((name) => LIFE_FILE.test(name));
+async function rotateStartMarker(directory: string): Promise<void> {
+  const [last, other] = (await readdir(directory)).filter((name) => START_MARKER_FILE.test(name));
   if (other !== undefined) {
     const cause = 'probably because a backup was unpacked into a non-empty directory';
     const remedy = 'empty the directory and unpack the backup again';
@@ -214,4 +214,4 @@ async function beginLife(directory: string): Promise<void> {
   await syncDirectory(directory);
 }
 
-const LIFE_FILE = /^life-[0-9a-f]{16}$/;
+const START_MARKER_FILE = /^life-[0-9a-f]{16}$/;

@@ -7,7 +7,7 @@ import { mkdir, readFile, unlink } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { CodedError, messageOf } from '../base/errors.ts';
 import type { Journal, JournalDamage } from './journal.ts';
-import type { RowPlace, SegmentIndex } from './segment-index.ts';
+import type { RowLocation, SegmentIndex } from './segment-index.ts';
 import {
   decodeSegmentHeader,
   encodeRecord,
@@ -81,11 +81,11 @@ async function openSegments(
   for (const number of sizes.keys()) if (!numbers.includes(number)) await unlink(segmentPath(directory, number));
   const last = numbers.at(-1) ?? 0;
   // Its creation was interrupted, so it has no records.
-  const isUnmade = last > 0 && sizeOf(last) < SEGMENT_HEADER_BYTES && !replay.isEndLost;
-  if (isUnmade) numbers.pop();
+  const isIncomplete = last > 0 && sizeOf(last) < SEGMENT_HEADER_BYTES && !replay.isEndLost;
+  if (isIncomplete) numbers.pop();
   const segments: SystemSegment[] = [];
   for (const number of numbers) segments.push(await SystemSegment.open(directory, number, sizeOf(number)));
-  if (isUnmade) segments.push(await SystemSegment.create(directory, last));
+  if (isIncomplete) segments.push(await SystemSegment.create(directory, last));
   else if (last === 0 || replay.isEndLost) {
     segments.push(await SystemSegment.create(directory, Math.max(replay.first, last + 1)));
   }
@@ -119,10 +119,10 @@ class SystemJournal extends GroupCommit implements Journal {
   get(key: string): Uint8Array | undefined {
     const refusal = this.refusal();
     if (refusal !== undefined) throw refusal;
-    const place = this.#index.get(key);
-    if (place === undefined) return undefined;
+    const location = this.#index.get(key);
+    if (location === undefined) return undefined;
     try {
-      return this.#segment(place).readNow(place);
+      return this.#segment(location).readNow(location);
     } catch (error) {
       throw this.fail('read', error);
     }
@@ -130,13 +130,13 @@ class SystemJournal extends GroupCommit implements Journal {
 
   read(key: string, done: (error: Error | null, value: Uint8Array | undefined) => void): void {
     const refusal = this.refusal();
-    const place = this.#index.get(key);
-    if (refusal !== undefined || place === undefined) {
+    const location = this.#index.get(key);
+    if (refusal !== undefined || location === undefined) {
       setImmediate(done, refusal ?? null, undefined);
       return;
     }
-    this.#segment(place)
-      .read(place)
+    this.#segment(location)
+      .read(location)
       .then(
         (value) => done(null, value),
         (error: unknown) => done(this.fail('read', error), undefined),
@@ -189,16 +189,16 @@ class SystemJournal extends GroupCommit implements Journal {
   async #dropOldest(operations: SegmentOperation[]): Promise<SystemSegment> {
     const oldest = this.#segments[0] as SystemSegment;
     const changed = new Set(operations.map((operation) => ('key' in operation ? operation.key : '')));
-    for (const [key, place] of this.#index.rowsIn(oldest.number)) {
-      if (!changed.has(key)) operations.push({ type: 'put', key, value: await oldest.read(place) });
+    for (const [key, location] of this.#index.rowsIn(oldest.number)) {
+      if (!changed.has(key)) operations.push({ type: 'put', key, value: await oldest.read(location) });
     }
     operations.push({ type: 'first', segment: oldest.number + 1 });
     return oldest;
   }
 
-  #segment(place: RowPlace): SystemSegment {
-    const segment = this.#segments.find(({ number }) => number === place.segment);
-    if (segment === undefined) throw new Error(`segment ${place.segment} of ${this.label} is gone`);
+  #segment(location: RowLocation): SystemSegment {
+    const segment = this.#segments.find(({ number }) => number === location.segment);
+    if (segment === undefined) throw new Error(`segment ${location.segment} of ${this.label} is gone`);
     return segment;
   }
 }

@@ -48,14 +48,14 @@ interface Holder {
 async function acquire(path: string, draft: string, own: Holder): Promise<Holder | undefined> {
   for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt += 1) {
     if (await linked(draft, path)) return undefined;
-    const held = await read(path);
-    if (held === undefined) continue;
-    const holder = parse(held);
+    const content = await read(path);
+    if (content === undefined) continue;
+    const holder = parse(content);
     if (holder !== undefined && (await isAlive(holder, own))) return holder;
-    const claim = `${path}.${sha256Hex(held).slice(0, 16)}`;
+    const claim = `${path}.${sha256Hex(content).slice(0, 16)}`;
     const claimer = await acquire(claim, draft, own);
     if (claimer !== undefined) return claimer;
-    if ((await read(path)) === held) {
+    if ((await read(path)) === content) {
       // Atomically replaces the stale lock and releases the claim.
       await rename(claim, path);
       return undefined;

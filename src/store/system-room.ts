@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process';
 import { statfs } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import type { Room } from './shortage.ts';
+import type { DiskSpace } from './shortage.ts';
 
 /** Measures the space available to unprivileged users on a directory's file system. */
-export class SystemRoom {
+export class SystemDiskSpace {
   readonly #directory: string;
   #unitBytes: Promise<number | undefined> | undefined;
 
@@ -12,7 +12,7 @@ export class SystemRoom {
     this.#directory = directory;
   }
 
-  async look(): Promise<Room> {
+  async look(): Promise<DiskSpace> {
     const { bavail, blocks, bsize, files, ffree } = await statfs(this.#directory);
     this.#unitBytes ??= readUnitBytes(this.#directory);
     const unitBytes = (await this.#unitBytes) ?? bsize;

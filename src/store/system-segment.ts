@@ -2,7 +2,7 @@ import { constants, readSync, write } from 'node:fs';
 import { type FileHandle, open, readdir, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import type { RowPlace } from './segment-index.ts';
+import type { RowLocation } from './segment-index.ts';
 import { encodeSegmentHeader } from './segment-record.ts';
 
 /** Returns the segment numbers in a directory, sorted. */
@@ -71,15 +71,15 @@ export class SystemSegment {
     });
   }
 
-  async read(place: RowPlace): Promise<Buffer> {
-    const { length, offset } = place;
+  async read(location: RowLocation): Promise<Buffer> {
+    const { length, offset } = location;
     const { buffer, bytesRead } = await this.#file.read(Buffer.allocUnsafe(length), 0, length, offset);
-    return this.#proven(place, buffer, bytesRead);
+    return this.#verified(location, buffer, bytesRead);
   }
 
-  readNow(place: RowPlace): Buffer {
-    const bytes = Buffer.allocUnsafe(place.length);
-    return this.#proven(place, bytes, readSync(this.#file.fd, bytes, 0, place.length, place.offset));
+  readNow(location: RowLocation): Buffer {
+    const bytes = Buffer.allocUnsafe(location.length);
+    return this.#verified(location, bytes, readSync(this.#file.fd, bytes, 0, location.length, location.offset));
   }
 
   async remove(): Promise<void> {
@@ -92,7 +92,7 @@ export class SystemSegment {
     return this.#file.close();
   }
 
-  #proven({ offset, length, crc }: RowPlace, bytes: Buffer, bytesRead: number): Buffer {
+  #verified({ offset, length, crc }: RowLocation, bytes: Buffer, bytesRead: number): Buffer {
     if (bytesRead === length && crc32(bytes) === crc) return bytes;
     throw new Error(`${this.#path} was changed in bytes ${offset} to ${offset + length}`);
   }

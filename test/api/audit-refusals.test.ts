@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RefusalNotes } from '../../src/api/access/audit-refusals.ts';
+import { DenialAuditor } from '../../src/api/access/audit-refusals.ts';
 import type { Backend } from '../../src/api/backend/backend.ts';
 import type { Submission } from '../../src/scheduler/state/intent.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
@@ -18,7 +18,7 @@ test('while there is no leader 60 refusals wait with their names, and of all oth
     });
   };
   const backend = { submit, facts: () => ({ level: 8 }) } as unknown as Pick<Backend, 'submit' | 'facts'>;
-  const notes = new RefusalNotes({ backend, clock, makeRequestId: () => 'one' });
+  const notes = new DenialAuditor({ backend, clock, makeRequestId: () => 'one' });
   const refuse = () => notes.add({ by: { door: 'http', token: 'ci' }, operation: 'delete', about: 'job' });
 
   refuse();

@@ -1,14 +1,14 @@
 /** Codes that clients act on, so that none has to parse a sentence. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { blockerOf, type Lacking } from '../../src/jobs/lack-words.ts';
+import { blockerOf, type WaitContext } from '../../src/jobs/lack-words.ts';
 import { jobView, runView } from './fake-backend.ts';
 import { at, setup } from './http-door.ts';
 
 test('each cause of a wait has its code', () => {
-  const none: Lacking = { lack: undefined, tags: null, nodes: null };
+  const none: WaitContext = { lack: undefined, tags: null, nodes: null };
   const lack = { matching: 2, full: 0, drained: 0 };
-  const cases: readonly [string, Partial<Lacking>, string][] = [
+  const cases: readonly [string, Partial<WaitContext>, string][] = [
     ['limit', { heldBy: 'paused' }, 'paused'],
     ['', { parents: ['load'] }, 'parents'],
     ['', { limits: [{ name: 'db', holders: [] }] }, 'limit'],

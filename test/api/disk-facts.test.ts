@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Hearing, leaderCheck, roomCheck, serversCheck, stateCheck } from '../../src/api/backend/disk-facts.ts';
+import {
+  diskSpaceCheck,
+  leaderCheck,
+  type Reachability,
+  serversCheck,
+  stateCheck,
+} from '../../src/api/backend/disk-facts.ts';
 import { DiskReader } from '../../src/api/backend/disk-reader.ts';
 import { warningsOf } from '../../src/api/health-checks.ts';
 import { encodeRow } from '../../src/scheduler/state/row-bytes.ts';
@@ -37,7 +43,7 @@ test('without a leader the check says what an operator can do about it', () => {
 test('a server that has a leader warns of those that it does not hear, and says when none may follow them', () => {
   const reader = new DiskReader(() => ({ get: () => undefined }) as unknown as Storage);
   const voters = ['a', 'b', 'c', 'd', 'e'];
-  const warnings = (heard: Hearing['heard']) => {
+  const warnings = (heard: Reachability['heard']) => {
     const hearing = { voters, heard, standing: null };
     return warningsOf([leaderCheck(reader, 'a', hearing), serversCheck(reader, hearing)]);
   };
@@ -72,17 +78,21 @@ test('with too little room a server stays ready and says it, and an agent that t
   const reader = new DiskReader(() => ({ get: () => meta }) as unknown as Storage);
   const own = { freeBytes: 40 * 2 ** 20, isScarce: true };
 
-  assert.deepEqual(roomCheck(reader, own), {
+  assert.deepEqual(diskSpaceCheck(reader, own), {
     name: 'disk',
     isOk: true,
     detail: '40 MiB free, no work starts here; the cluster takes no new jobs and runs (free: s1: 40 MiB)',
   });
-  assert.deepEqual(roomCheck(null, own), { name: 'disk', isOk: false, detail: '40 MiB free, no work starts here' });
-  assert.equal(roomCheck(null, { ...own, isScarce: false }).isOk, true);
-  assert.deepEqual(roomCheck(null, null), { name: 'disk', isOk: true, detail: '' });
+  assert.deepEqual(diskSpaceCheck(null, own), {
+    name: 'disk',
+    isOk: false,
+    detail: '40 MiB free, no work starts here',
+  });
+  assert.equal(diskSpaceCheck(null, { ...own, isScarce: false }).isOk, true);
+  assert.deepEqual(diskSpaceCheck(null, null), { name: 'disk', isOk: true, detail: '' });
 });
 
-function textOf(heard: ReadonlySet<string> | string, standing: Hearing['standing'] = null): string {
+function textOf(heard: ReadonlySet<string> | string, standing: Reachability['standing'] = null): string {
   const rows = new Map(VOTERS.map((node) => [keys.node(node), { type: 'node', node, name: `name-of-${node}` }]));
   const get = (key: string) => encodeRow(rows.get(key) as NodeRow);
   const reader = new DiskReader(() => ({ get }) as unknown as Storage);

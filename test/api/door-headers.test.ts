@@ -3,16 +3,16 @@ import { test } from 'node:test';
 import type { ServiceMsg } from '@nats-io/services';
 import type { FastifyRequest } from 'fastify';
 import { headers as createHeaders } from 'nats';
-import type { Call, Operation } from '../../src/api/call.ts';
-import { readHttpCall } from '../../src/api/doors/fastify-http.ts';
-import { NatsCalls } from '../../src/api/doors/nats-calls.ts';
+import type { ApiRequest, Operation } from '../../src/api/call.ts';
+import { readHttpRequest } from '../../src/api/doors/fastify-http.ts';
+import { NatsRequests } from '../../src/api/doors/nats-calls.ts';
 import { FakeBackend, fakeContext, operationOf } from './fake-backend.ts';
 
 const GIVEN = { 'if-match': '"17"', 'if-none-match': '*', 'carillon-until': '7' };
 
-async function readNatsCall(given: Readonly<Record<string, string>>): Promise<Call> {
-  const calls: Call[] = [];
-  const perform = async (_operation: Operation, call: Call) => {
+async function readNatsCall(given: Readonly<Record<string, string>>): Promise<ApiRequest> {
+  const calls: ApiRequest[] = [];
+  const perform = async (_operation: Operation, call: ApiRequest) => {
     calls.push(call);
     return { status: 200, headers: {}, body: null };
   };
@@ -20,14 +20,14 @@ async function readNatsCall(given: Readonly<Record<string, string>>): Promise<Ca
   const headers = createHeaders();
   for (const [name, value] of Object.entries(given)) headers.set(name, value);
   const message = { headers, data: new Uint8Array(0) } as ServiceMsg;
-  await new NatsCalls(context, perform, context.log, () => undefined).answer(operationOf('put'), message);
+  await new NatsRequests(context, perform, context.log, () => undefined).answer(operationOf('put'), message);
   const [call] = calls;
   assert(call !== undefined);
   return call;
 }
 
 test('both doors hand on the version that a write starts from, and until when it is meant, whatever the case of its header', async () => {
-  const byHttp = readHttpCall(operationOf('put'), {
+  const byHttp = readHttpRequest(operationOf('put'), {
     headers: GIVEN,
     params: {},
     query: {},
@@ -54,6 +54,6 @@ test('only a bare Node program is taken for an early command line, which knows f
   for (const [headers, isTaken] of table) {
     const request = { headers, params: {}, query: {} } as unknown as FastifyRequest;
 
-    assert.equal(readHttpCall(operationOf('get'), request).isCommandLine, isTaken, JSON.stringify(headers));
+    assert.equal(readHttpRequest(operationOf('get'), request).isCommandLine, isTaken, JSON.stringify(headers));
   }
 });

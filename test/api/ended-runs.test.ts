@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type EndedPlace, readEnded } from '../../src/api/backend/otel-traces.ts';
+import { type ExportCursor, readEnded } from '../../src/api/backend/otel-traces.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import { Machine } from '../scheduler/machine.ts';
 import { diskOf } from './machine-disk.ts';
@@ -19,7 +19,7 @@ test('whoever follows the ended runs reads each once, also those that end at the
     machine.finish(executionIdOf(id, 0, 1), 'succeeded');
     ended.push(id);
   };
-  let place: EndedPlace = { sinceMs: 0, read: new Set() };
+  let place: ExportCursor = { sinceMs: 0, read: new Set() };
   const read: string[] = [];
   const readOn = async () => {
     for (let hasMore = true; hasMore; ) {

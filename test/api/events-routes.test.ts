@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { JobNames, NAMED_JOBS_MAX } from '../../src/api/backend/change-feed.ts';
 import { DiskReader } from '../../src/api/backend/disk-reader.ts';
-import type { Answer, AnswerEvent, ApiContext } from '../../src/api/call.ts';
-import { perform } from '../../src/api/operations.ts';
+import type { ApiContext, ApiResponse, StreamEvent } from '../../src/api/call.ts';
+import { dispatchRequest } from '../../src/api/operations.ts';
 import type { Changes } from '../../src/scheduler/storage/changes.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { MemoryDatabase } from '../store/memory-storage.ts';
@@ -13,8 +13,8 @@ import { at, type Setup, setup } from './http-door.ts';
 const ALL = { type: 'change', jobs: 'all', nodes: true, cluster: true };
 const NOBODY = { nodes: false, cluster: false };
 
-async function follow({ context }: Setup, query = {}): Promise<AsyncGenerator<AnswerEvent>> {
-  const answer: Answer = await perform(context, 'http', operationOf('events'), {
+async function follow({ context }: Setup, query = {}): Promise<AsyncGenerator<StreamEvent>> {
+  const answer: ApiResponse = await dispatchRequest(context, 'http', operationOf('events'), {
     query,
     body: new Uint8Array(),
     name: '',
@@ -24,14 +24,14 @@ async function follow({ context }: Setup, query = {}): Promise<AsyncGenerator<An
   return answer.events;
 }
 
-async function next(events: AsyncGenerator<AnswerEvent>, context: ApiContext, afterMs = 250): Promise<AnswerEvent> {
+async function next(events: AsyncGenerator<StreamEvent>, context: ApiContext, afterMs = 250): Promise<StreamEvent> {
   const coming = events.next();
   // What it waits for is asked of the clock a moment later.
   for (const delayMs of [afterMs, 0]) {
     await new Promise(setImmediate);
     (context.clock as VirtualClock).advance(delayMs);
   }
-  return (await coming).value as AnswerEvent;
+  return (await coming).value as StreamEvent;
 }
 
 function change(given: Setup, changes: Partial<Changes>): void {

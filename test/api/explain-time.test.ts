@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readNominalTime } from '../../src/api/backend/nominal-time.ts';
+import { readScheduledTime } from '../../src/api/backend/nominal-time.ts';
 import { runsOfJob } from '../../src/api/backend/runs-of-job.ts';
 import { stepsOf } from '../../src/api/run-steps.ts';
 import { executionIdOf, partsOfRun } from '../../src/jobs/ids.ts';
@@ -29,7 +29,7 @@ async function hourly(changes: Partial<Job>, happen: (machine: Machine, uid: str
   Object.assign(backend, { schedules: machine.schedules, level: machine.state.meta.featureLevel });
   backend.job = async () => ({ job: jobView(machine.state, machine.job(uid)), index: 1 });
   backend.nominalTime = async (_name, atMs) => {
-    return { ...(await readNominalTime(reader, machine.schedules, machine.job(uid), atMs)), index: 1 };
+    return { ...(await readScheduledTime(reader, machine.schedules, machine.job(uid), atMs)), index: 1 };
   };
   backend.runs = async () => {
     const items: RunView[] = [];

@@ -1,5 +1,5 @@
 /** A server in memory: jobs and runs as plain maps, and levers for the tests that need it slow or failing. */
-import { Tokens } from '../../src/api/access/tokens.ts';
+import { TokenCache } from '../../src/api/access/tokens.ts';
 import type {
   Backend,
   Failed,
@@ -14,16 +14,16 @@ import type { AuditFilter, AuditView } from '../../src/api/backend/list-audit.ts
 import { type ExecutionOrder, pageOf, sortKeyOf } from '../../src/api/backend/list-executions.ts';
 import type { FailureFilter, FailuresPage } from '../../src/api/backend/list-failures.ts';
 import type { JobFilter } from '../../src/api/backend/list-jobs.ts';
-import type { MessageFilter, MessageView } from '../../src/api/backend/list-messages.ts';
+import type { NotificationFilter, NotificationView } from '../../src/api/backend/list-messages.ts';
 import type { RunFilter, RunsPage } from '../../src/api/backend/list-runs.ts';
 import type { MissedRange, MissedTimes } from '../../src/api/backend/missed-times.ts';
-import { type ApiContext, LISTENING_MAX, type Operation, WAITING_MAX } from '../../src/api/call.ts';
+import { type ApiContext, CHANGE_STREAMS_MAX, type Operation, WAITING_REQUESTS_MAX } from '../../src/api/call.ts';
 import { API } from '../../src/api/operations.ts';
 import type { BackupItem } from '../../src/backup/backup-format.ts';
 import { noSuch } from '../../src/base/errors.ts';
 import { noMetrics, silentLog } from '../../src/base/telemetry.ts';
 import type { MembershipAnswer, MembershipRequest } from '../../src/calls/membership-requests.ts';
-import type { OutputPart, PartWanted } from '../../src/executors/executor.ts';
+import type { OutputPart, OutputRange } from '../../src/executors/executor.ts';
 import { createIntlZones } from '../../src/jobs/intl-zones.ts';
 import { fullJob, jobAtLevel, type ShortJob } from '../../src/jobs/job.ts';
 import type { LiveNode } from '../../src/jobs/job-check.ts';
@@ -86,7 +86,7 @@ export class FakeBackend implements Backend {
   listed: RunsPage | undefined = { items: [], next: null };
   failureFilter: FailureFilter | undefined;
   failuresPage: FailuresPage = { items: [], isCut: false };
-  givenUp: readonly MessageView[] = [];
+  givenUp: readonly NotificationView[] = [];
   auditItems: readonly AuditView[] = [];
   liveNodes: readonly LiveNode[] = [
     { isServer: true, tags: { my_role: 'web', a: 'b' } },
@@ -242,7 +242,7 @@ export class FakeBackend implements Backend {
     return this.listed && { ...this.listed, index: this.index };
   }
 
-  async messages({ isGivenUp }: MessageFilter) {
+  async messages({ isGivenUp }: NotificationFilter) {
     return this.#page(isGivenUp ? this.givenUp : []);
   }
 
@@ -280,7 +280,7 @@ export class FakeBackend implements Backend {
     return bytes?.subarray(Math.max(0, bytes.byteLength - bytesMax));
   }
 
-  async outputPart(_node: string, { execution, from, bytesMax }: PartWanted): Promise<OutputPart | null> {
+  async outputPart(_node: string, { execution, from, bytesMax }: OutputRange): Promise<OutputPart | null> {
     const written = this.growing.get(execution);
     if (written === undefined) return null;
     return { from, bytes: written.subarray(from, from + bytesMax), writtenBytes: written.length };
@@ -450,12 +450,12 @@ export function fakeContext(backend: FakeBackend, changes: Partial<ApiContext> =
       receivers: () => ['ops'],
       hasMail: () => false,
     },
-    access: { tokens: new Tokens(backend), apiToken: null, natsRole: 'admin' },
+    access: { tokens: new TokenCache(backend), apiToken: null, natsRole: 'admin' },
     refused: () => {},
     leave: () => {},
     makeRequestId: () => `made-${++requests}`,
-    waiting: { count: 0, countMax: WAITING_MAX },
-    listening: { count: 0, countMax: LISTENING_MAX },
+    waiting: { count: 0, countMax: WAITING_REQUESTS_MAX },
+    listening: { count: 0, countMax: CHANGE_STREAMS_MAX },
     ...changes,
   };
 }

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FirstCome } from '../../src/api/follow-run.ts';
+import { CompletionQueue } from '../../src/api/follow-run.ts';
 
 test('what promises bring comes in the order in which they bring it, a failure too', async () => {
-  const coming = new FirstCome<string>();
+  const coming = new CompletionQueue<string>();
   let bringLate = (_text: string): void => {};
   coming.wait(
     new Promise((resolve) => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { writeJson } from '../../src/api/json-text.ts';
-import { perform } from '../../src/api/operations.ts';
+import { dispatchRequest } from '../../src/api/operations.ts';
 import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
 import { EXECUTORS } from '../../src/jobs/options/executor-kinds.ts';
 import { fc } from '../helpers/seed.ts';
@@ -181,7 +181,7 @@ test('no query of any JSON makes an operation answer 500', async () => {
   await fc.assert(
     fc.asyncProperty(operations, fc.dictionary(names, odd), async (operation, query) => {
       const call = { query, body: new Uint8Array(0), name: 'a', id: 'x' };
-      const answer = await perform(context, 'nats', operationOf(operation), call);
+      const answer = await dispatchRequest(context, 'nats', operationOf(operation), call);
       assert.ok(answer.status < 500, `${operation} ${JSON.stringify(query)}: ${writeJson(answer.body)}`);
     }),
     { numRuns: RUNS },

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hideSecrets } from '../../src/api/hide-secrets.ts';
-import { WrittenJson, writeJson } from '../../src/api/json-text.ts';
+import { redactSecrets } from '../../src/api/hide-secrets.ts';
+import { RawJson, writeJson } from '../../src/api/json-text.ts';
 import { planJobs } from '../../src/api/plan-jobs.ts';
 import type { Role } from '../../src/jobs/role.ts';
 import { FakeBackend, fakeContext, jobView } from './fake-backend.ts';
@@ -12,7 +12,7 @@ const JOB = {
   env: { PGPASSWORD: 'hunter2', PGHOST: 'db' },
   executor_config: {
     headers: 'Authorization: Bearer abc',
-    input: new WrittenJson('{"n": 12345678901234567890}'),
+    input: new RawJson('{"n": 12345678901234567890}'),
     url: 'https://app:pw@example.org/',
   },
 };
@@ -20,7 +20,7 @@ const ANSWER = { status: 200, headers: {}, body: [{ ...JOB, run: { given: { exec
 
 test('who may not change jobs sees them without the secrets that they hold in plain text', () => {
   for (const role of ['viewer', 'runner'] as const) {
-    const { body } = hideSecrets({ role }, ANSWER);
+    const { body } = redactSecrets({ role }, ANSWER);
 
     assert.deepEqual(JSON.parse(writeJson(body).replace('12345678901234567890', '"as written"')), [
       {
@@ -38,8 +38,8 @@ test('who may not change jobs sees them without the secrets that they hold in pl
 });
 
 test('who may change jobs sees them as they are', () => {
-  for (const role of ['operator', 'admin'] as const) assert.equal(hideSecrets({ role }, ANSWER), ANSWER);
-  assert.equal(hideSecrets(undefined, ANSWER), ANSWER);
+  for (const role of ['operator', 'admin'] as const) assert.equal(redactSecrets({ role }, ANSWER), ANSWER);
+  assert.equal(redactSecrets(undefined, ANSWER), ANSWER);
 });
 
 test('a viewer cannot find out a password by plans with guesses', async () => {

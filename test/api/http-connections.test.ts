@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { after, test } from 'node:test';
-import type { HttpDoor } from '../../src/api/doors/fastify-door.ts';
-import { createHttpDoor } from '../../src/api/doors/fastify-http.ts';
+import type { HttpTransport } from '../../src/api/doors/fastify-door.ts';
+import { createHttpTransport } from '../../src/api/doors/fastify-http.ts';
 import type { CodedError } from '../../src/base/errors.ts';
 import { SystemClock } from '../../src/base/system-clock.ts';
 import { FakeBackend, fakeContext, jobView } from './fake-backend.ts';
@@ -12,7 +12,7 @@ import { FakeBackend, fakeContext, jobView } from './fake-backend.ts';
 async function listening(options: { readonly requestTimeoutMs?: number; readonly stallMs?: number } = {}) {
   const backend = new FakeBackend();
   const context = fakeContext(backend, { clock: new SystemClock() });
-  const door = createHttpDoor({ context, nodeName: 'alpha', version: '0.1.0', ...options });
+  const door = createHttpTransport({ context, nodeName: 'alpha', version: '0.1.0', ...options });
   const url = await door.listen({ host: '127.0.0.1', port: 0 });
   after(() => door.close(100));
   return { backend, door, url, port: Number(new URL(url).port) };
@@ -38,7 +38,7 @@ async function exchange(port: number, text: string): Promise<string> {
 
 test('a port in use is a coded error that names it', async () => {
   const { port } = await listening();
-  const second = createHttpDoor({ context: fakeContext(new FakeBackend()), nodeName: 'b', version: '1' });
+  const second = createHttpTransport({ context: fakeContext(new FakeBackend()), nodeName: 'b', version: '1' });
 
   await assert.rejects(second.listen({ host: '127.0.0.1', port }), (error: CodedError) => {
     assert.equal(error.code, 'address-in-use');
@@ -96,7 +96,7 @@ test('closing cuts the calls that wait once their grace is over', async () => {
 });
 
 /** Settles when the door's end of the next connection is closed. */
-async function nextClosed(door: HttpDoor): Promise<void> {
+async function nextClosed(door: HttpTransport): Promise<void> {
   const [socket] = (await once(door.instance.server, 'connection')) as [Socket];
   await once(socket, 'close');
 }

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import type { ApiContext } from '../../src/api/call.ts';
-import type { HttpDoor } from '../../src/api/doors/fastify-door.ts';
-import { createHttpDoor } from '../../src/api/doors/fastify-http.ts';
+import type { HttpTransport } from '../../src/api/doors/fastify-door.ts';
+import { createHttpTransport } from '../../src/api/doors/fastify-http.ts';
 import { answerFaults } from '../helpers/fits.ts';
 import { FakeBackend, fakeContext } from './fake-backend.ts';
 
 export interface Setup {
   readonly backend: FakeBackend;
   readonly context: ApiContext;
-  readonly door: HttpDoor;
+  readonly door: HttpTransport;
   /** Without a socket. A body that is no text is sent as JSON. */
   call(method: string, url: string, body?: unknown, headers?: Record<string, string>): Promise<Reply>;
 }
@@ -23,7 +23,7 @@ export interface Reply {
 export function setup(changes: Partial<ApiContext> = {}): Setup {
   const backend = new FakeBackend();
   const context = fakeContext(backend, changes);
-  const door = createHttpDoor({ context, nodeName: 'alpha', version: '0.1.0' });
+  const door = createHttpTransport({ context, nodeName: 'alpha', version: '0.1.0' });
   return {
     backend,
     context,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createHttpDoor } from '../../src/api/doors/fastify-http.ts';
-import { createProbeDoor, createWaitingDoor } from '../../src/api/doors/fastify-probes.ts';
+import { createHttpTransport } from '../../src/api/doors/fastify-http.ts';
+import { createNotReadyServer, createProbeServer } from '../../src/api/doors/fastify-probes.ts';
 import type { Log } from '../../src/base/telemetry.ts';
 import { silentLog } from '../../src/base/telemetry.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
@@ -23,7 +23,7 @@ function guarded() {
     warn: (message, fields) => void lines.push(`${message} ${JSON.stringify(fields)}`),
   };
   const context = fakeContext(backend, { clock, metrics, log });
-  const { instance } = createHttpDoor({ context, nodeName: 'alpha', version: '0.1.0', apiToken: TOKEN });
+  const { instance } = createHttpTransport({ context, nodeName: 'alpha', version: '0.1.0', apiToken: TOKEN });
   const call = (url: string, headers: Record<string, string> = {}, method: 'GET' | 'POST' = 'GET') =>
     instance.inject({ url, headers, method });
   return { backend, clock, counted, lines, call };
@@ -132,7 +132,7 @@ test('refusals are logged ten times a minute, and counted all', async () => {
 test('a body that comes without the token is dropped, and its connection goes on', async () => {
   const backend = new FakeBackend();
   const context = fakeContext(backend);
-  const { instance } = createHttpDoor({ context, nodeName: 'a', version: '1', apiToken: TOKEN });
+  const { instance } = createHttpTransport({ context, nodeName: 'a', version: '1', apiToken: TOKEN });
 
   const reply = await instance.inject({ method: 'POST', url: '/v1/jobs', payload: 'x'.repeat(2_000_000) });
 
@@ -146,8 +146,8 @@ test('the door of a node that answers no calls has probes and metrics only, and 
     ...fakeContext(new FakeBackend()),
     backend: { health: () => Promise.resolve({ checks }), metrics: () => Promise.resolve('carillon_slots 1\n') },
   };
-  const open = createProbeDoor({ context, nodeName: 'a1' });
-  const closed = createProbeDoor({ context, nodeName: 'a1', apiToken: TOKEN });
+  const open = createProbeServer({ context, nodeName: 'a1' });
+  const closed = createProbeServer({ context, nodeName: 'a1', apiToken: TOKEN });
   const statusesOf = async ({ instance }: typeof open) => {
     const urls = ['/livez', '/readyz', '/metrics', '/v1/jobs', '/health'];
     const replies = await Promise.all(urls.map((url) => instance.inject({ url })));
@@ -166,7 +166,7 @@ test('the door of a node that answers no calls has probes and metrics only, and 
 
 test('a node without a state leaves tokens of clients to servers: it says why it has no answer, and shows no metrics', async () => {
   const context = fakeContext(new FakeBackend());
-  const { instance } = createWaitingDoor({ context, nodeName: 'a', apiToken: TOKEN, reason: () => 'it waits' });
+  const { instance } = createNotReadyServer({ context, nodeName: 'a', apiToken: TOKEN, reason: () => 'it waits' });
   const headers = { authorization: `Bearer carillon_${'0'.repeat(64)}` };
 
   const job = await instance.inject({ url: '/v1/jobs', headers });

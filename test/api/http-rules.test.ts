@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import dns from 'node:dns';
 import { after, test } from 'node:test';
-import { createHttpDoor } from '../../src/api/doors/fastify-http.ts';
+import { createHttpTransport } from '../../src/api/doors/fastify-http.ts';
 import type { ErrorCode } from '../../src/base/errors.ts';
 import { CodedError } from '../../src/base/errors.ts';
 import type { Log } from '../../src/base/telemetry.ts';
@@ -146,7 +146,7 @@ test('no page of another host may add the headers of a proxy: the browser asks f
 
 test('a door that other machines reach takes any Host, and still no page of another host', async () => {
   const context = fakeContext(new FakeBackend());
-  const { instance } = createHttpDoor({ context, nodeName: 'a', version: '1', isLoopback: false });
+  const { instance } = createHttpTransport({ context, nodeName: 'a', version: '1', isLoopback: false });
 
   const named = await instance.inject({ url: '/health', headers: { host: 'jobs.example' } });
   const foreign = await instance.inject({

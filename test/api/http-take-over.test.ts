@@ -3,14 +3,14 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
-import { createHttpDoor } from '../../src/api/doors/fastify-http.ts';
-import { createWaitingDoor } from '../../src/api/doors/fastify-probes.ts';
+import { createHttpTransport } from '../../src/api/doors/fastify-http.ts';
+import { createNotReadyServer } from '../../src/api/doors/fastify-probes.ts';
 import { FakeBackend, fakeContext } from './fake-backend.ts';
 
 test('what clients ask while another door takes over the address is answered', async () => {
   const context = fakeContext(new FakeBackend());
-  const waiting = createWaitingDoor({ context, nodeName: 'alpha', reason: () => 'it waits for s2' });
-  const door = createHttpDoor({ context, nodeName: 'alpha', version: '0.1.0' });
+  const waiting = createNotReadyServer({ context, nodeName: 'alpha', reason: () => 'it waits for s2' });
+  const door = createHttpTransport({ context, nodeName: 'alpha', version: '0.1.0' });
   after(() => door.close(0));
   const port = Number(new URL(await waiting.listen({ host: '127.0.0.1', port: 0 })).port);
   const ask = async () => {

@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
-import { createHttpDoor } from '../../src/api/doors/fastify-http.ts';
-import type { CertificatePair, DoorCertificate } from '../../src/api/doors/fastify-https.ts';
-import { createWaitingDoor } from '../../src/api/doors/fastify-probes.ts';
+import { createHttpTransport } from '../../src/api/doors/fastify-http.ts';
+import type { CertificatePair, ServerCertificate } from '../../src/api/doors/fastify-https.ts';
+import { createNotReadyServer } from '../../src/api/doors/fastify-probes.ts';
 import { SystemClock } from '../../src/base/system-clock.ts';
 import { makeCertificates } from '../helpers/certificates.ts';
 import { FakeBackend, fakeContext } from './fake-backend.ts';
@@ -31,9 +31,9 @@ async function pairOf(owner: string): Promise<CertificatePair> {
 
 function setup() {
   const uses: ((pair: CertificatePair) => void)[] = [];
-  const certificate: DoorCertificate = { pair: first, onRenewed: (use) => void uses.push(use) };
+  const certificate: ServerCertificate = { pair: first, onRenewed: (use) => void uses.push(use) };
   const context = fakeContext(new FakeBackend(), { clock: new SystemClock() });
-  const door = createHttpDoor({ context, nodeName: 'alpha', version: '0.1.0', certificate });
+  const door = createHttpTransport({ context, nodeName: 'alpha', version: '0.1.0', certificate });
   after(() => door.close(0));
   const renew = () => {
     for (const use of uses) use(second);
@@ -94,7 +94,7 @@ test('probes are answered in plain HTTP too, and other clients are led to HTTPS'
 
 test('a door with a certificate takes over the address of a waiting one', async () => {
   const { door, context, certificate, renew } = setup();
-  const waiting = createWaitingDoor({ context, nodeName: 'alpha', certificate, reason: () => 'it waits for s2' });
+  const waiting = createNotReadyServer({ context, nodeName: 'alpha', certificate, reason: () => 'it waits for s2' });
   const url = `${await waiting.listen(LOCAL)}/v1/jobs`;
 
   const before = await ask(url);

@@ -1,10 +1,10 @@
 /** No operation ignores in silence what a call says: at each door the answer names all that the operation does not read. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Call, Door } from '../../src/api/call.ts';
+import type { ApiRequest, ApiTransport } from '../../src/api/call.ts';
 import { ignoredWarnings } from '../../src/api/ignored-input.ts';
-import { API, perform } from '../../src/api/operations.ts';
-import type { OperationRow } from '../../src/api/rows/row.ts';
+import { API, dispatchRequest } from '../../src/api/operations.ts';
+import type { OperationDefinition } from '../../src/api/rows/row.ts';
 import { FakeBackend, fakeContext, jobView, operationOf } from './fake-backend.ts';
 
 const STRAY = 'no_such_member';
@@ -18,7 +18,7 @@ function setup() {
 }
 
 /** As the doors read it. */
-function callWith(door: Door, { body }: OperationRow, members: object): Call {
+function callWith(door: ApiTransport, { body }: OperationDefinition, members: object): ApiRequest {
   const isList = body?.schema.type === 'array';
   const sent = { name: 'a', schedule: '@hourly', command: 'date', ...members };
   const bytes = Buffer.from(JSON.stringify(body === undefined ? members : isList ? [sent] : sent));
@@ -32,7 +32,7 @@ test('each operation names a member that it does not read, or refuses it, at eac
   // A webhook takes whatever another program sends.
   for (const operation of API.filter(({ name }) => name !== 'hook')) {
     for (const door of ['http', ...(operation.nats === null ? [] : ['nats' as const])] as const) {
-      const { headers, body, events, file } = await perform(
+      const { headers, body, events, file } = await dispatchRequest(
         context,
         door,
         operation,
@@ -67,7 +67,7 @@ test('a run says which members of its body it has not read, and where a field of
 
   for (const [sent, warning] of table) {
     const call = { query: {}, body: Buffer.from(JSON.stringify(sent)), name: 'a', id: '' };
-    const { status, headers } = await perform(context, 'http', operationOf('run'), call);
+    const { status, headers } = await dispatchRequest(context, 'http', operationOf('run'), call);
 
     assert.deepEqual([status, headers['Carillon-Warning']], [200, warning], JSON.stringify(sent));
   }
@@ -86,7 +86,7 @@ test('a pause whose end is misspelt or stands in the body is refused, since it w
   ] as const;
 
   for (const [sent, expected] of cases) {
-    const { status, body } = await perform(context, 'http', operationOf('pause'), { ...call, ...sent });
+    const { status, body } = await dispatchRequest(context, 'http', operationOf('pause'), { ...call, ...sent });
 
     assert.equal(status, 400);
     assert.match(String((body as { detail?: string }).detail), expected);
@@ -98,7 +98,7 @@ test('a pause over NATS has its fields in the body', async () => {
   const query = { until: '2h', reason: 'x' };
   const call = { query, body: Buffer.from(JSON.stringify({ name: 'a', ...query })), name: 'a', id: '' };
 
-  await perform(context, 'nats', operationOf('pause'), call);
+  await dispatchRequest(context, 'nats', operationOf('pause'), call);
 
   assert.deepEqual(
     (context.backend as FakeBackend).submissions.map(({ intent }) => intent.type),
@@ -107,8 +107,8 @@ test('a pause over NATS has its fields in the body', async () => {
 });
 
 test('a run with fields in the address, or with words of other queues, begins, and a warning says what was meant', async () => {
-  const run = (query: Call['query'], body = '') =>
-    perform(setup(), 'http', operationOf('run'), { query, body: Buffer.from(body), name: 'a', id: '' });
+  const run = (query: ApiRequest['query'], body = '') =>
+    dispatchRequest(setup(), 'http', operationOf('run'), { query, body: Buffer.from(body), name: 'a', id: '' });
 
   const misplaced = await run({ delay: '1h', key: 'k' });
   const foreign = await run({}, '{"startAfter": 60, "singletonKey": "k"}');

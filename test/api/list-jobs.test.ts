@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { JobEntries } from '../../src/api/backend/job-entry.ts';
-import { listJobs, NameMarks, selectPage } from '../../src/api/backend/list-jobs.ts';
+import { listJobs, SparseNameIndex, selectPage } from '../../src/api/backend/list-jobs.ts';
 import type { Query } from '../../src/api/call.ts';
 import { readJobsQuery } from '../../src/api/query.ts';
 import type { Job } from '../../src/jobs/job.ts';
@@ -57,7 +57,7 @@ function setup(...jobs: readonly Partial<Job>[]) {
     const reader = diskOf(machine);
     const entries = new JobEntries(reader);
     for (const uid of uids) entries.read(uid);
-    const source = { reader, marks: new NameMarks(), entries: async () => entries.all.values() };
+    const source = { reader, marks: new SparseNameIndex(), entries: async () => entries.all.values() };
     const { items } = await listJobs(source, readJobsQuery(query, nowMs).filter);
     return items.map(({ job }) => job.name).join(' ');
   };

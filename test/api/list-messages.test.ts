@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { listMessages, type MessageFilter } from '../../src/api/backend/list-messages.ts';
+import { listNotifications, type NotificationFilter } from '../../src/api/backend/list-messages.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import { Machine, MINUTE_MS } from '../scheduler/machine.ts';
 import { diskOf } from './machine-disk.ts';
@@ -26,8 +26,8 @@ function setup() {
     }));
     machine.apply({ type: 'settle-messages', nowMs: machine.nowMs, settled });
   };
-  const read = (filter: Partial<MessageFilter>) =>
-    listMessages(diskOf(machine), { isGivenUp: false, limit: 2, ...filter });
+  const read = (filter: Partial<NotificationFilter>) =>
+    listNotifications(diskOf(machine), { isGivenUp: false, limit: 2, ...filter });
   return { machine, settle, read };
 }
 

@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import { JobEntries } from '../../src/api/backend/job-entry.ts';
 import { listNewestRuns } from '../../src/api/backend/list-newest-runs.ts';
 import { listRuns, type RunFilter, type RunsPage } from '../../src/api/backend/list-runs.ts';
-import { readRunsQuery, writeRunPlace } from '../../src/api/read-operations.ts';
+import { readRunsQuery, writeRunCursor } from '../../src/api/read-operations.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
-import type { RunTerms } from '../../src/jobs/run-terms.ts';
+import type { EnqueueOptions } from '../../src/jobs/run-terms.ts';
 import { UTC } from '../../src/jobs/zone.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import { Machine, NOON_MS, SECOND_MS } from '../scheduler/machine.ts';
@@ -185,7 +185,7 @@ test('pages of any size show each run once', async () => {
 test('runs are found by their key, delayed ones first', async () => {
   const { machine, read } = world();
   machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
-  const begin = (name: string, terms: RunTerms) => {
+  const begin = (name: string, terms: EnqueueOptions) => {
     const result = machine.submit({ type: 'run-job', name, terms });
     return result.type === 'run' ? result.run.id : '';
   };
@@ -215,7 +215,7 @@ test('a page of delayed runs can end with a key or a batch, and the next one beg
   for (const run of ['0-2a-kabcdefghijklmnopqrstuvwxyz', 'mx']) {
     const next = { list: 'delayed', at: '001795608000000', run } as const;
 
-    const { status } = await call('GET', `/v1/runs?state=delayed&cursor=${writeRunPlace(next)}`);
+    const { status } = await call('GET', `/v1/runs?state=delayed&cursor=${writeRunCursor(next)}`);
 
     cursors.push([status, backend.runFilter?.cursor?.run]);
   }
@@ -233,7 +233,7 @@ test('GET /v1/runs takes a cursor as it gave it, and refuses what is none', asyn
   const first = await call('GET', '/v1/runs?state=failed,missed&metadata[a]=b');
   await call('GET', `/v1/runs?cursor=${at(first.json, 'next')}`);
 
-  assert.equal(at(first.json, 'next'), writeRunPlace(next));
+  assert.equal(at(first.json, 'next'), writeRunCursor(next));
   assert.deepEqual(backend.runFilter?.cursor, next);
   assert.equal(first.headers['carillon-warning'], undefined);
   backend.listed = { items: [], next: null, isCut: true };

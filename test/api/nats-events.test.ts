@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createInbox, type Msg } from 'nats';
-import { UNSURE_MS } from '../../src/api/doors/nats-events.ts';
+import { UNMONITORED_STREAM_MS } from '../../src/api/doors/nats-events.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { until } from '../helpers/dev-node.ts';
 import { executionView, runView } from './fake-backend.ts';
@@ -57,7 +57,7 @@ test('a plain request for events is answered, and its place is free a minute lat
 
   const reply = await request('cluster.events');
   await countIs(1);
-  clock.advance(UNSURE_MS);
+  clock.advance(UNMONITORED_STREAM_MS);
 
   assert.equal(at(reply.json(), 'type'), 'change');
   await countIs(0);
@@ -83,7 +83,7 @@ test('a client that subscribes to its reply hears events for as long as it liste
   assert.equal(at((await iterator.next()).value?.json(), 'jobs'), 'all');
   assert.deepEqual(await change(), ['a']);
 
-  clock.advance(UNSURE_MS);
+  clock.advance(UNMONITORED_STREAM_MS);
   const later = await change();
   events.unsubscribe();
   await world.client.flush();

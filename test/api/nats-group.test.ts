@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { JOIN_ANYWAY_MS, NatsGroup } from '../../src/api/doors/nats-group.ts';
+import { JOIN_ANYWAY_MS, QueueGroupMembership } from '../../src/api/doors/nats-group.ts';
 
 function checks(...failed: readonly string[]) {
   return ['leader', 'not-draining', 'session', 'presence'].map((name) => {
@@ -9,7 +9,7 @@ function checks(...failed: readonly string[]) {
 }
 
 test('a server joins when it is ready, and stays without a leader', () => {
-  const group = new NatsGroup(1_000);
+  const group = new QueueGroupMembership(1_000);
 
   assert.equal(group.belongs(checks('leader', 'session'), 1_000), false);
   assert.equal(group.belongs(checks('session'), 1_100), false);
@@ -19,7 +19,7 @@ test('a server joins when it is ready, and stays without a leader', () => {
 });
 
 test('a server that starts without a majority joins after a while', () => {
-  const group = new NatsGroup(1_000);
+  const group = new QueueGroupMembership(1_000);
 
   assert.equal(group.belongs(checks('leader', 'session'), 1_000 + JOIN_ANYWAY_MS - 1), false);
   assert.equal(group.belongs(checks('leader', 'session'), 1_000 + JOIN_ANYWAY_MS), true);
@@ -28,7 +28,7 @@ test('a server that starts without a majority joins after a while', () => {
 for (const name of ['not-draining', 'presence', 'a check of tomorrow']) {
   test(`a server whose ${name} fails is out, and in again when it is mended`, () => {
     const failed = [{ name, isOk: false, detail: '' }];
-    const group = new NatsGroup(0);
+    const group = new QueueGroupMembership(0);
     assert.equal(group.belongs(checks(), 0), true);
 
     assert.equal(group.belongs([...checks(), ...failed], 100), false);

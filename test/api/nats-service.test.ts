@@ -6,7 +6,7 @@ import { type ServiceInfo, Svcm } from '@nats-io/services';
 import { connect, type Msg } from 'nats';
 import { parseNatsAddress } from '../../src/api/doors/nats-address.ts';
 import { startNatsService } from '../../src/api/doors/nats-service.ts';
-import { OPERATION_ROWS } from '../../src/api/operation-table.ts';
+import { OPERATION_ENTRIES } from '../../src/api/operation-table.ts';
 import { SystemClock } from '../../src/base/system-clock.ts';
 import type { Json } from '../../src/jobs/job.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
@@ -168,7 +168,7 @@ test('the service says who it is', async () => {
   const subjects = own?.endpoints.map((endpoint) => endpoint.subject);
   assert.deepEqual(
     subjects,
-    OPERATION_ROWS.flatMap(([, { nats }]) => nats ?? []).map((subject) => `carillon.${cluster}.api.${subject}`),
+    OPERATION_ENTRIES.flatMap(([, { nats }]) => nats ?? []).map((subject) => `carillon.${cluster}.api.${subject}`),
   );
   assert.equal(own?.endpoints[0]?.queue_group, `carillon-${cluster}`);
 });

@@ -4,11 +4,11 @@ import { test } from 'node:test';
 import { connect, headers as createHeaders } from 'nats';
 import { parseNatsAddress } from '../../src/api/doors/nats-address.ts';
 import { startNatsService } from '../../src/api/doors/nats-service.ts';
-import type { Fault } from '../../src/base/errors.ts';
+import type { ValidationError } from '../../src/base/errors.ts';
 import { SystemClock } from '../../src/base/system-clock.ts';
 import { noMetrics } from '../../src/base/telemetry.ts';
 import { natsSubjects } from '../../src/jobs/nats-subjects.ts';
-import type { RunChange } from '../../src/jobs/run.ts';
+import type { RunOverrides } from '../../src/jobs/run.ts';
 import { ALL_CHANGED } from '../../src/scheduler/storage/changes.ts';
 import { until } from '../helpers/dev-node.ts';
 import { isHeard, startNatsServer } from '../helpers/nats-server.ts';
@@ -33,7 +33,7 @@ function started({ submissions }: FakeBackend): readonly string[] {
   );
 }
 
-function payloadOf(change: RunChange | undefined): string {
+function payloadOf(change: RunOverrides | undefined): string {
   return Buffer.from(String(change?.executorConfig?.['payload']), 'base64').toString();
 }
 
@@ -198,11 +198,11 @@ test('subjects of the cluster, of NATS, and two for one message are refused with
     ['orders.a*', /not allowed/],
   ];
   for (const [given, said] of refused) {
-    const faults: Fault[] = [];
+    const faults: ValidationError[] = [];
     assert.equal(natsSubjects.read(given, 'nats_subjects', faults), undefined);
     assert.match(String(faults[0]?.message), said, given);
   }
-  const faults: Fault[] = [];
+  const faults: ValidationError[] = [];
   assert.deepEqual(natsSubjects.read('orders.*, mail.>', 'nats_subjects', faults), ['orders.*', 'mail.>']);
   assert.deepEqual(natsSubjects.read(['a', 'a.b'], 'nats_subjects', faults), ['a', 'a.b']);
   assert.deepEqual(faults, []);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Span } from '../../src/api/backend/run-spans.ts';
 import { executionIdOf, traceparentOf } from '../../src/jobs/ids.ts';
-import { PostRefusal, type PostRequest } from '../../src/messages/system-post.ts';
+import { HttpStatusError, type PostRequest } from '../../src/messages/system-post.ts';
 import { NOON_MS, SECOND_MS } from '../scheduler/machine.ts';
 import { tracedWorld } from './traced-world.ts';
 
@@ -68,7 +68,7 @@ test('traces wait for a collector that is away; those that it refuses are counte
 
   collector.error = new Error('connect ECONNREFUSED');
   await send();
-  collector.error = new PostRefusal(': no', 400);
+  collector.error = new HttpStatusError(': no', 400);
   await send();
   collector.error = null;
   await send();
@@ -96,7 +96,7 @@ test('traces come again after the statuses that allow it, and are given up after
     const { run, send, collector, prom } = tracedWorld();
     run('succeeded');
 
-    collector.error = new PostRefusal('', Number(status));
+    collector.error = new HttpStatusError('', Number(status));
     await send();
 
     assert.match(

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readHttpCaller, readNatsCaller } from '../../src/api/doors/read-caller.ts';
-import { callerText } from '../../src/jobs/caller.ts';
+import { formatCaller } from '../../src/jobs/caller.ts';
 
 const overHttp = (headers: Readonly<Record<string, string>>, address = '10.0.0.7') => readHttpCaller(headers, address);
 
@@ -21,7 +21,7 @@ test('a proxy says where a client is and who it logged in, and its own address s
     [{ 'remote-user': '', 'carillon-caller': 'root@web1' }, 'root@web1 (10.0.0.7)'],
   ] as const;
 
-  for (const [headers, text] of cases) assert.equal(callerText(overHttp(headers)), text);
+  for (const [headers, text] of cases) assert.equal(formatCaller(overHttp(headers)), text);
 });
 
 test('a name is a short line of text, in any alphabet', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { receiverWarnings } from '../../src/api/message-operations.ts';
+import { channelWarnings } from '../../src/api/message-operations.ts';
 import { fullJob, type Job } from '../../src/jobs/job.ts';
 
 const MAILS = 'notify sends email, but this server has no --mail-host';
@@ -17,6 +17,6 @@ test('a put warns of receivers that would get nothing', () => {
   const messages = { test: async () => [], receivers: () => ['ops'], hasMail: () => false };
 
   for (const [notify, said] of SAID)
-    assert.equal(receiverWarnings(fullJob({ name: 'backup', notify }), messages).join('; '), said);
-  assert.deepEqual(receiverWarnings(fullJob({ name: 'backup', notify: {} }), { ...messages, hasMail: () => true }), []);
+    assert.equal(channelWarnings(fullJob({ name: 'backup', notify }), messages).join('; '), said);
+  assert.deepEqual(channelWarnings(fullJob({ name: 'backup', notify: {} }), { ...messages, hasMail: () => true }), []);
 });

@@ -1,7 +1,7 @@
 /** Plays one seeded sequence of API requests, waits, clock jumps and crashes, and checks the cluster as it goes. */
 import assert from 'node:assert/strict';
 import { randomInteger } from '../../src/base/random.ts';
-import { TERM_MS_MAX } from '../../src/jobs/run-terms.ts';
+import { ENQUEUE_DELAY_MS_MAX } from '../../src/jobs/run-terms.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import { pick } from '../helpers/seed.ts';
 import { chance, sourceFor } from '../sim/draw.ts';
@@ -100,7 +100,7 @@ export class RequestSequence {
       }
       // A key stays taken for as long as its caller wanted, even if the job is deleted.
       const { jobs, later = 0 } = this.cluster.state.meta;
-      if (jobs === 0 && later > 0) this.#jump(TERM_MS_MAX);
+      if (jobs === 0 && later > 0) this.#jump(ENQUEUE_DELAY_MS_MAX);
       await this.#wait(round * 2_000 + 1_000);
     }
     assert.deepEqual(

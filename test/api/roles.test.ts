@@ -1,7 +1,7 @@
 /** What each role may do, at both doors: each row of the table of operations says it, and here is asked for. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { createHttpDoor } from '../../src/api/doors/fastify-http.ts';
+import { createHttpTransport } from '../../src/api/doors/fastify-http.ts';
 import { API } from '../../src/api/operations.ts';
 import { sha256Hex } from '../../src/base/hash.ts';
 import { SystemClock } from '../../src/base/system-clock.ts';
@@ -41,7 +41,7 @@ test('over HTTP each role may call the operations of its row in the table, and n
   const backend = new FakeBackend();
   addTokens(backend);
   const context = fakeContext(backend, { clock: new SystemClock({ unref: true }) });
-  const door = createHttpDoor({ context, nodeName: 'alpha', version: '1', apiToken: 'the-token-of-the-file' });
+  const door = createHttpTransport({ context, nodeName: 'alpha', version: '1', apiToken: 'the-token-of-the-file' });
   after(() => door.close(0));
   const url = await door.listen({ host: '127.0.0.1', port: 0 });
   const ask = async (route: string, headers: Record<string, string>): Promise<string> => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { listRuns } from '../../src/api/backend/list-runs.ts';
-import { perform } from '../../src/api/operations.ts';
+import { dispatchRequest } from '../../src/api/operations.ts';
 import type { Submission } from '../../src/scheduler/state/intent.ts';
 import { FakeBackend, fakeContext, jobView, operationOf, runView } from './fake-backend.ts';
 import { at, setup } from './http-door.ts';
@@ -28,7 +28,7 @@ test('over NATS the filters are the message', async () => {
   const query = { job: 'a', state: 'failed' };
   const asked = { query, body: Buffer.from(JSON.stringify({ name: '', ...query })), name: '', id: '' };
 
-  const { status } = await perform(fakeContext(backend), 'nats', operationOf('run-again'), asked);
+  const { status } = await dispatchRequest(fakeContext(backend), 'nats', operationOf('run-again'), asked);
 
   assert.deepEqual([status, backend.runFilter?.job], [202, 'a']);
 });

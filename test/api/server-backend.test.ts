@@ -8,7 +8,7 @@ import { LIST_MAX } from '../../src/api/backend/list-executions.ts';
 import { ServerBackend } from '../../src/api/backend/server-backend.ts';
 import { SystemClock } from '../../src/base/system-clock.ts';
 import type { CallsAnswer, CallsMessage } from '../../src/calls/calls-message.ts';
-import type { OutputAnswer, OutputMessage } from '../../src/executors/results/output-actor.ts';
+import type { OutputMessage, OutputReply } from '../../src/executors/results/output-actor.ts';
 import { createIntlZones } from '../../src/jobs/intl-zones.ts';
 import { Schedules } from '../../src/scheduler/leader/schedules.ts';
 import { encodeRow } from '../../src/scheduler/state/row-bytes.ts';
@@ -232,7 +232,7 @@ test('jobs are listed by several states at once, one of which is that their newe
 
 test('an output that this server does not have is asked for, unless there is no time', async () => {
   const asked: OutputMessage[] = [];
-  const outputs: ActorRef<OutputMessage, OutputAnswer> = {
+  const outputs: ActorRef<OutputMessage, OutputReply> = {
     address: 'test/output',
     send: () => {},
     ask: (message, _deadlineMs, done) => {
@@ -367,7 +367,7 @@ function backendOver(
     clock = new SystemClock(),
     newest = () => stored,
   }: {
-    outputs?: ActorRef<OutputMessage, OutputAnswer> | null;
+    outputs?: ActorRef<OutputMessage, OutputReply> | null;
     reads?: string[];
     isMember?: boolean;
     /** Of what the handle shows. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { shareOutput } from '../../src/api/read-output.ts';
+import { allocateOutputBytes } from '../../src/api/read-output.ts';
 import { fc } from '../helpers/seed.ts';
 
 test('what fits is shown whole, what does not shows its tail, and later items keep theirs', () => {
@@ -11,14 +11,14 @@ test('what fits is shown whole, what does not shows its tail, and later items ke
     { tailBytes: 2, wantedBytes: 2 },
   ];
 
-  assert.deepEqual(shareOutput(sizes, 100), [50, 4, 20, 2]);
+  assert.deepEqual(allocateOutputBytes(sizes, 100), [50, 4, 20, 2]);
 });
 
 test('all together stay within the bound, and each has its tail where there is room for all tails', () => {
   const size = fc.record({ tailBytes: fc.nat(4_096), wantedBytes: fc.nat(1_000_000) });
   fc.assert(
     fc.property(fc.array(size, { maxLength: 200 }), fc.nat(2_000_000), (sizes, totalMax) => {
-      const shares = shareOutput(sizes, totalMax);
+      const shares = allocateOutputBytes(sizes, totalMax);
 
       assert.ok(shares.reduce((sum, bytes) => sum + bytes, 0) <= totalMax);
       const part = Math.floor(totalMax / Math.max(1, sizes.length));

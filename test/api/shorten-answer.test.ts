@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fitAnswer } from '../../src/api/doors/shorten-answer.ts';
+import { truncateResponse } from '../../src/api/doors/shorten-answer.ts';
 import { writeJob } from '../../src/api/job-json.ts';
 import type { JsonOut } from '../../src/api/json-text.ts';
 import { API } from '../../src/api/operations.ts';
@@ -43,7 +43,7 @@ const LARGEST = {
 } satisfies Record<string, JsonOut>;
 
 function shortened(operation: string, body: JsonOut) {
-  const { answer, text } = fitAnswer(operationOf(operation), { status: 200, headers: {}, body }, BYTES_MAX);
+  const { answer, text } = truncateResponse(operationOf(operation), { status: 200, headers: {}, body }, BYTES_MAX);
   assert.ok(Buffer.byteLength(text) <= BYTES_MAX);
   return {
     status: answer.status,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { OPERATION_ROWS } from '../../src/api/operation-table.ts';
+import { OPERATION_ENTRIES } from '../../src/api/operation-table.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import { jobView } from './fake-backend.ts';
 import { at, type Reply, setup } from './http-door.ts';
@@ -10,7 +10,7 @@ const nats = natsDoors();
 
 const AS_OF = '2026-11-25T11:59:33Z';
 const STALE = { reason: 'lagging', asOfMs: Date.parse(AS_OF) + 250 } as const;
-const READS = OPERATION_ROWS.filter(([, { isRead }]) => isRead === true);
+const READS = OPERATION_ENTRIES.filter(([, { isRead }]) => isRead === true);
 
 function marksOf({ headers }: Reply): readonly unknown[] {
   return [headers['carillon-stale'], headers['carillon-as-of']];

@@ -1,7 +1,7 @@
 /** Times without a zone, as calls give them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { perform } from '../../src/api/operations.ts';
+import { dispatchRequest } from '../../src/api/operations.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { FakeBackend, fakeContext, jobView, NOW_MS, operationOf } from './fake-backend.ts';
 
@@ -25,8 +25,8 @@ function inKathmandu(atMs: number): string {
 test('a pause of one job ends when the clock of the job shows the time', async () => {
   const { backend, context } = setup();
 
-  await perform(context, 'http', operationOf('pause'), { ...NO_BODY, name: 'pay', query: { until: TIME } });
-  await perform(context, 'http', operationOf('take'), { ...NO_BODY, name: 'pay', query: { until: TIME } });
+  await dispatchRequest(context, 'http', operationOf('pause'), { ...NO_BODY, name: 'pay', query: { until: TIME } });
+  await dispatchRequest(context, 'http', operationOf('take'), { ...NO_BODY, name: 'pay', query: { until: TIME } });
 
   const ends = backend.submissions.map(({ intent }) =>
     intent.type === 'set-pause' ? intent.pause?.untilMs : intent.type === 'take-job' ? intent.untilMs : null,
@@ -40,7 +40,11 @@ test('a pause of one job ends when the clock of the job shows the time', async (
 test('runs of one job are listed since the clock of the job showed the time', async () => {
   const { backend, context } = setup();
 
-  await perform(context, 'http', operationOf('run-list'), { ...NO_BODY, name: '', query: { job: 'pay', since: TIME } });
+  await dispatchRequest(context, 'http', operationOf('run-list'), {
+    ...NO_BODY,
+    name: '',
+    query: { job: 'pay', since: TIME },
+  });
 
   assert.equal(inKathmandu(backend.runFilter?.sinceMs ?? 0), TIME);
 });
@@ -53,7 +57,11 @@ test('a pause of several jobs says whose clock it follows if theirs differ', asy
   };
   const pause = async (until: string) => {
     const query = { all: 'true', until };
-    const { status, headers } = await perform(context, 'http', operationOf('pause'), { ...NO_BODY, name: '', query });
+    const { status, headers } = await dispatchRequest(context, 'http', operationOf('pause'), {
+      ...NO_BODY,
+      name: '',
+      query,
+    });
     return [status, headers['Carillon-Warning']];
   };
 

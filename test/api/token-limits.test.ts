@@ -1,7 +1,7 @@
 /** A token that is for some jobs: what it may see and change, by each operation that touches a job. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fitsPattern } from '../../src/api/access/limits.ts';
+import { matchesGlob } from '../../src/api/access/limits.ts';
 import { hashOfToken } from '../../src/api/access/token-text.ts';
 import type { Backend } from '../../src/api/backend/backend.ts';
 import { API } from '../../src/api/operations.ts';
@@ -209,7 +209,7 @@ for (const [pattern, name, isFit] of [
   ['a*bc*c', 'abc', false],
 ] as const) {
   test(`a token for ${pattern} is ${isFit ? 'one' : 'none'} for ${name}, since each star stands for any text or none`, () => {
-    assert.equal(fitsPattern(name, pattern), isFit);
+    assert.equal(matchesGlob(name, pattern), isFit);
   });
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { perform } from '../../src/api/operations.ts';
+import { dispatchRequest } from '../../src/api/operations.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { NOW_MS, operationOf } from './fake-backend.ts';
 import { at, type Setup, setup } from './http-door.ts';
@@ -78,7 +78,7 @@ test('events end at the next sign of life after their token was revoked', async 
   const setup = door();
   const { authorization } = await make(setup, 'page', { role: 'viewer' });
   const call = { query: {}, body: new Uint8Array(), name: '', id: '', authorization };
-  const { events } = await perform(setup.context, 'nats', operationOf('events'), call);
+  const { events } = await dispatchRequest(setup.context, 'nats', operationOf('events'), call);
   assert.equal((await events?.next())?.value?.event.type, 'change');
 
   await setup.call('DELETE', '/v1/tokens/page');

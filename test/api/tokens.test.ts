@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Tokens } from '../../src/api/access/tokens.ts';
+import { TokenCache } from '../../src/api/access/tokens.ts';
 import type { ChangeListener } from '../../src/api/backend/change-feed.ts';
 import { ALL_CHANGED } from '../../src/scheduler/storage/changes.ts';
 
 test('tokens are read again after a change of tokens or of the whole state, and not while many jobs run', async () => {
   let [reads, recordsIndex] = [0, 7];
   let tell: ChangeListener = () => {};
-  const tokens = new Tokens({
+  const tokens = new TokenCache({
     tokens: async () => {
       reads += 1;
       return [];

@@ -1,9 +1,9 @@
 /** A real server and an agent on a virtual clock, behind the real HTTP routes. Any internal error fails the test. */
 import assert from 'node:assert/strict';
 import { setImmediate as turn } from 'node:timers/promises';
-import { Tokens } from '../../src/api/access/tokens.ts';
+import { TokenCache } from '../../src/api/access/tokens.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
-import { SILENT } from '../../src/messages/messenger-actor.ts';
+import { NOOP_NOTIFIER } from '../../src/messages/messenger-actor.ts';
 import type { State } from '../../src/scheduler/state/state.ts';
 import { VirtualTurns } from '../actors/virtual-turns.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
@@ -86,7 +86,7 @@ export class VirtualCluster {
       executors: ['shell', 'worker'],
       workers: work.workers,
       log: new SimLog({}, (level, message, fields) => this.#noteLine(level, message, fields)),
-      access: { tokens: new Tokens(backend), apiToken: null, natsRole: null },
+      access: { tokens: new TokenCache(backend), apiToken: null, natsRole: null },
       makeRequestId: () => `generated-${++this.#requestIds}`,
     });
     await this.#await(backend.catchUp().then(() => backend.refreshFacts()));
@@ -173,7 +173,7 @@ export class VirtualCluster {
       isThreaded: false,
       isNewer: () => false,
       executor: (_node, life) => new SimExecutor({ clock: life.main.clock, onStart }),
-      messenger: () => SILENT,
+      messenger: () => NOOP_NOTIFIER,
       probes: () => ({
         onApplied: (state, entry, events) => {
           try {

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { createHttpDoor } from '../../src/api/doors/fastify-http.ts';
+import { createHttpTransport } from '../../src/api/doors/fastify-http.ts';
 import { FakeBackend, fakeContext } from './fake-backend.ts';
 
 const FOLDER = mkdtempSync(join(tmpdir(), 'carillon-page-'));
@@ -15,7 +15,13 @@ writeFileSync(join(FOLDER, 'built'), 'not for others');
 
 function door(pageFolder = FOLDER) {
   const context = fakeContext(new FakeBackend());
-  const { instance } = createHttpDoor({ context, nodeName: 'alpha', version: '0.1.0', pageFolder, apiToken: 'secret' });
+  const { instance } = createHttpTransport({
+    context,
+    nodeName: 'alpha',
+    version: '0.1.0',
+    pageFolder,
+    apiToken: 'secret',
+  });
   return (url: string, headers = {}) => instance.inject({ url, headers });
 }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { describeForeign } from '../../src/base/foreign-text.ts';
+import { describeFormat } from '../../src/base/foreign-text.ts';
 import { decodeText, parseJsonText, parseJsonTexts } from '../../src/base/text.ts';
 
 for (const [format, text, expected] of [
@@ -27,8 +27,8 @@ for (const [format, text, expected] of [
   ['what job get prints for people', 'FIELD            VALUE\nname             a\n', /--json/],
 ] as const) {
   test(`${format} in place of JSON is named, with what to do, also behind comments`, () => {
-    assert.match(String(describeForeign(text)), expected);
-    assert.match(String(describeForeign(`# of the old server\n\n  # second\n${text}`)), expected);
+    assert.match(String(describeFormat(text)), expected);
+    assert.match(String(describeFormat(`# of the old server\n\n  # second\n${text}`)), expected);
     const told = { code: 'invalid', message: /^a file is not JSON: it looks like / };
     assert.throws(() => parseJsonText(text, 'a file'), told);
     assert.throws(() => parseJsonTexts(text, 'a file'), told);
@@ -44,7 +44,7 @@ test('broken JSON is taken for nothing else', () => {
     '{"a": 1}\n* * * * * x',
     'a',
   ])
-    assert.equal(describeForeign(text), undefined, text);
+    assert.equal(describeFormat(text), undefined, text);
 });
 
 test('a packed file is named as such, rather than as text of a wrong encoding', () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { retryAfterMs } from '../../src/base/system-retry-after.ts';
-import { retryOfAnswer } from '../../src/executors/http/system-answer-retry.ts';
+import { retryOfResponse } from '../../src/executors/http/system-answer-retry.ts';
 
 const NOW_MS = Date.UTC(2060, 10, 6, 8, 48, 37);
 
@@ -41,5 +41,5 @@ test('the HTTP executor reads an asctime date as UTC', (context) => {
   leaveUtc(context);
   context.mock.method(Date, 'now', () => NOW_MS);
 
-  assert.equal(retryOfAnswer(503, { 'retry-after': 'Sat Nov  6 08:49:37 2060' }), 60_000);
+  assert.equal(retryOfResponse(503, { 'retry-after': 'Sat Nov  6 08:49:37 2060' }), 60_000);
 });

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '../../src/base/time.ts';
-import { TimeLine, type TimerOwner } from '../../src/base/time-line.ts';
+import { type TimerOwner, VirtualTime } from '../../src/base/time-line.ts';
 
 /**
  * Time that only moves when it is told to. Timers run in the order of their due time, those of one instant in the
@@ -10,7 +10,7 @@ export class VirtualClock implements Clock {
   /** Added to what `now` says, as if somebody had set the wall clock; `monotonic` and timers do not feel it. */
   skewMs = 0;
   readonly #startMs: number;
-  readonly #line = new TimeLine();
+  readonly #line = new VirtualTime();
 
   /** `startMs` is the wall clock at the start; monotonic time starts at 0. */
   constructor(startMs = Date.UTC(2026, 0, 1)) {
@@ -58,10 +58,10 @@ export class VirtualClock implements Clock {
 export class VirtualClockView implements Clock {
   skewMs = 0;
   readonly #startMs: number;
-  readonly #line: TimeLine;
+  readonly #line: VirtualTime;
   #owner: TimerOwner = { isDropped: false };
 
-  constructor(startMs: number, line: TimeLine) {
+  constructor(startMs: number, line: VirtualTime) {
     this.#startMs = startMs;
     this.#line = line;
   }

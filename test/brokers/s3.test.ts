@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { askS3 } from '../../src/backup/system-s3-request.ts';
+import { requestS3 } from '../../src/backup/system-s3-request.ts';
 import { openS3Store, readS3File } from '../../src/backup/system-s3-store.ts';
 import { S3_VARIABLES } from '../helpers/s3-server.ts';
 import { type RealS3, startMoto, startVersity } from './s3-servers.ts';
@@ -65,7 +65,7 @@ async function makeBucket(server: RealS3, bucket: string): Promise<void> {
   const body = Buffer.from(
     `<CreateBucketConfiguration><LocationConstraint>${region}</LocationConstraint></CreateBucketConfiguration>`,
   );
-  await askS3(accountOf(server, bucket), { method: 'PUT', key: '', headers, body });
+  await requestS3(accountOf(server, bucket), { method: 'PUT', key: '', headers, body });
 }
 
 async function lock(server: RealS3, bucket: string): Promise<void> {
@@ -73,7 +73,7 @@ async function lock(server: RealS3, bucket: string): Promise<void> {
     '<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>' +
       '<Mode>GOVERNANCE</Mode><Days>30</Days></DefaultRetention></Rule></ObjectLockConfiguration>',
   );
-  await askS3(accountOf(server, bucket), { method: 'PUT', key: '', query: { 'object-lock': '' }, body });
+  await requestS3(accountOf(server, bucket), { method: 'PUT', key: '', query: { 'object-lock': '' }, body });
 }
 
 async function read(place: string, { variables }: RealS3): Promise<Buffer> {

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ForwardFrame, type ForwardMessage, Forwards } from '../../src/calls/forwards.ts';
+import { Forwarder, type ForwardFrame, type ForwardMessage } from '../../src/calls/forwards.ts';
 import { decodeFrame } from '../../src/cluster/json-frame.ts';
 
 function setup() {
   const turnEnds: (() => void)[] = [];
   const sent: { readonly server: string; readonly scopes: readonly string[] }[] = [];
   const nobody = { address: 'test/nobody', send: () => {}, ask: () => {} };
-  const forwards = new Forwards({
+  const forwards = new Forwarder({
     scheduler: nobody,
     calls: () => nobody,
     send: (server, frame) => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { chooseGone, judgeChange, SilentServers } from '../../src/calls/membership-rules.ts';
+import { checkChange, chooseDeadServer, UnreachableServers } from '../../src/calls/membership-rules.ts';
 import type { PeerStatus } from '../../src/raft/raft-protocol.ts';
 import { statusOf } from './membership-status.ts';
 
@@ -16,7 +16,7 @@ test('a voter may leave where a majority of the others is well', () => {
   ];
 
   for (const [title, peer, isSafe] of cases) {
-    const verdict = judgeChange(statusOf(['a', 'b', 'c'], peer), 'a', remove, nameOf);
+    const verdict = checkChange(statusOf(['a', 'b', 'c'], peer), 'a', remove, nameOf);
 
     assert.equal(verdict.isSafe, isSafe, title);
     if (!verdict.isSafe)
@@ -25,9 +25,9 @@ test('a voter may leave where a majority of the others is well', () => {
 });
 
 test('a leader may leave too, and the last voter may not', () => {
-  const verdict = judgeChange(statusOf(['a']), 'a', { type: 'remove', node: 'a' }, nameOf);
+  const verdict = checkChange(statusOf(['a']), 'a', { type: 'remove', node: 'a' }, nameOf);
 
-  assert.equal(judgeChange(statusOf(['a', 'b', 'c']), 'a', { type: 'remove', node: 'a' }, nameOf).isSafe, true);
+  assert.equal(checkChange(statusOf(['a', 'b', 'c']), 'a', { type: 'remove', node: 'a' }, nameOf).isSafe, true);
   assert.equal(verdict.isSafe, false);
   assert.match(verdict.isSafe ? '' : verdict.message, /A is the only server that votes/);
 });
@@ -35,14 +35,14 @@ test('a leader may leave too, and the last voter may not', () => {
 test('what adds a server, or takes one that does not vote, is safe', () => {
   const status = statusOf(['a', 'b'], { node: 'b', isActive: false });
 
-  assert(judgeChange(status, 'a', { type: 'remove', node: 'x' }, nameOf).isSafe);
-  assert(judgeChange(status, 'a', { type: 'add', node: 'x', becomesVoter: true, replaces: 'b' }, nameOf).isSafe);
+  assert(checkChange(status, 'a', { type: 'remove', node: 'x' }, nameOf).isSafe);
+  assert(checkChange(status, 'a', { type: 'add', node: 'x', becomesVoter: true, replaces: 'b' }, nameOf).isSafe);
 });
 
 const limits = { afterMs: 60_000, nowMs: 100_000 };
 
-function silentSince(ms: number, ...nodes: readonly string[]): SilentServers {
-  const silent = new SilentServers();
+function silentSince(ms: number, ...nodes: readonly string[]): UnreachableServers {
+  const silent = new UnreachableServers();
   for (const node of nodes) silent.look(statusOf(['a', 'b', 'c', 'd'], { node, isActive: false }, nodes), ms);
   return silent;
 }
@@ -50,8 +50,8 @@ function silentSince(ms: number, ...nodes: readonly string[]): SilentServers {
 test('a server that is gone for long enough is chosen where three others vote and are well', () => {
   const status = statusOf(['a', 'b', 'c', 'd'], { node: 'b', isActive: false });
 
-  const sweep = chooseGone(status, 'a', silentSince(40_000, 'b'), limits);
-  const early = chooseGone(status, 'a', silentSince(40_001, 'b'), limits);
+  const sweep = chooseDeadServer(status, 'a', silentSince(40_000, 'b'), limits);
+  const early = chooseDeadServer(status, 'a', silentSince(40_001, 'b'), limits);
 
   assert.deepEqual(sweep, { type: 'remove', node: 'b', silentMs: 60_000 });
   assert.deepEqual(early, { type: 'none' });
@@ -61,8 +61,8 @@ test('one that the others cannot do without is kept, and why is said', () => {
   const few = statusOf(['a', 'b', 'c'], { node: 'b', isActive: false });
   const two = statusOf(['a', 'b', 'c', 'd'], { isActive: false }, ['b', 'c']);
 
-  const kept = chooseGone(few, 'a', silentSince(0, 'b'), limits);
-  const both = chooseGone(two, 'a', silentSince(0, 'b', 'c'), limits);
+  const kept = chooseDeadServer(few, 'a', silentSince(0, 'b'), limits);
+  const both = chooseDeadServer(two, 'a', silentSince(0, 'b', 'c'), limits);
 
   assert.deepEqual(kept, {
     type: 'keep',
@@ -79,16 +79,19 @@ test('a learner that is gone is chosen before any voter, and nobody while a chan
   const status = statusOf(['a', 'c'], { node: 'b', isActive: false });
   const configuration = { ...status.configuration, learners };
 
-  assert.deepEqual(chooseGone({ ...status, configuration }, 'a', silent, limits), {
+  assert.deepEqual(chooseDeadServer({ ...status, configuration }, 'a', silent, limits), {
     type: 'remove',
     node: 'b',
     silentMs: 100_000,
   });
   const changing = { ...status, configuration: { ...configuration, outgoing: ['a'] } };
-  assert.deepEqual(chooseGone(changing, 'a', silent, limits), { type: 'none' });
-  assert.deepEqual(chooseGone({ ...status, configuration, isConfigurationCommitted: false }, 'a', silent, limits), {
-    type: 'none',
-  });
+  assert.deepEqual(chooseDeadServer(changing, 'a', silent, limits), { type: 'none' });
+  assert.deepEqual(
+    chooseDeadServer({ ...status, configuration, isConfigurationCommitted: false }, 'a', silent, limits),
+    {
+      type: 'none',
+    },
+  );
 });
 
 test('whoever is heard again has not been gone, and a new leader counts anew', () => {

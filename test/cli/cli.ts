@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { after } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { createHttpDoor } from '../../src/api/doors/fastify-http.ts';
+import { createHttpTransport } from '../../src/api/doors/fastify-http.ts';
 import { SystemClock } from '../../src/base/system-clock.ts';
 import { FakeBackend, fakeContext } from '../api/fake-backend.ts';
 
@@ -51,7 +51,7 @@ export function carillon(
 export async function serve(options: { readonly apiToken?: string } = {}) {
   const backend = new FakeBackend();
   const context = fakeContext(backend, { clock: new SystemClock() });
-  const door = createHttpDoor({ context, nodeName: 'alpha', version: '0.1.0', ...options });
+  const door = createHttpTransport({ context, nodeName: 'alpha', version: '0.1.0', ...options });
   const url = await door.listen({ host: '127.0.0.1', port: 0 });
   after(() => door.close(0));
   return {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type AskItself, describeStart, putSampleJob } from '../../src/cli/node/dev-banner.ts';
+import { describeStart, type LocalRequest, putSampleJob } from '../../src/cli/node/dev-banner.ts';
 import { serve } from './cli.ts';
 
 const NODE = { natsUrl: null, directory: '/data', isTemporary: false, version: '0.1.0', startMs: 100 };
@@ -17,7 +17,7 @@ test('the commands to try ask the node that has just started, on whatever port',
 
 test('the sample takes no name from a job of the user', async () => {
   const { backend, cli, url } = await serve();
-  const ask: AskItself = async ({ url: path, payload, ...request }) => {
+  const ask: LocalRequest = async ({ url: path, payload, ...request }) => {
     const response = await fetch(url + path, { ...request, ...(payload === undefined ? {} : { body: payload }) });
     return { statusCode: response.status, body: await response.text() };
   };

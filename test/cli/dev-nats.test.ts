@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { endNatsServer, programDirectories, startNatsServer } from '../../src/cli/node/system-nats-server.ts';
+import { programDirectories, startNatsServer, stopNatsServer } from '../../src/cli/node/system-nats-server.ts';
 
 test('a nats-server is found where the package of Debian puts it, after those on the PATH', () => {
   assert.deepEqual(programDirectories('/opt/bin::/usr/bin'), ['/opt/bin', '/usr/bin', '/usr/local/sbin', '/usr/sbin']);
@@ -12,7 +12,7 @@ test('a nats-server is found where the package of Debian puts it, after those on
 test('a nats-server that runs is ended, and waited for', async () => {
   const child = startNatsServer('sleep', ['300']);
 
-  await endNatsServer(child);
+  await stopNatsServer(child);
 
   assert.notEqual(child.exitCode, null);
 });
@@ -25,7 +25,7 @@ test('nobody waits for the end of a nats-server that has ended by itself, was ki
   await Promise.all([once(failed, 'exit'), once(killed, 'exit'), once(missing, 'error')]);
 
   const ends = [failed, killed, missing].map((child) =>
-    Promise.race([endNatsServer(child).then(() => 'over'), setImmediate('waits')]),
+    Promise.race([stopNatsServer(child).then(() => 'over'), setImmediate('waits')]),
   );
 
   assert.deepEqual(await Promise.all(ends), ['over', 'over', 'over']);

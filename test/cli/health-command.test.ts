@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { openWaitingDoor } from '../../src/cli/node/waiting-door.ts';
+import { openStartupServer } from '../../src/cli/node/waiting-door.ts';
 import { FakeBackend, fakeContext } from '../api/fake-backend.ts';
 import { freePort } from '../helpers/free-port.ts';
 import { carillon } from './cli.ts';
 
 test('a server whose cluster still forms is unhealthy, and says that it waits', async () => {
   const { log, metrics } = fakeContext(new FakeBackend());
-  const door = await openWaitingDoor(
+  const door = await openStartupServer(
     { host: '127.0.0.1', port: 0 },
     {
       nodeName: 's1',

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { type Log, noMetrics, silentLog } from '../../src/base/telemetry.ts';
 import { HttpCertificate } from '../../src/cli/node/http-certificate.ts';
-import { readCertificate, SecretFiles } from '../../src/cli/node/secrets.ts';
+import { readCertificate, SecretFileReader } from '../../src/cli/node/secrets.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { makeCertificates } from '../helpers/certificates.ts';
 
@@ -26,7 +26,7 @@ async function setup() {
   const lines: string[] = [];
   const write = (message: string) => void lines.push(message);
   const log: Log = { ...silentLog, info: write, warn: write, error: write };
-  const pair = await readCertificate(new SecretFiles(), settings);
+  const pair = await readCertificate(new SecretFileReader(), settings);
   assert.ok(pair);
   const clock = new VirtualClock(Date.now());
   const certificate = new HttpCertificate(settings, pair, { log, clock });
@@ -93,7 +93,7 @@ for (const [what, make, said] of [
   test(`a node does not start with ${what}`, async () => {
     await put('server');
     await make();
-    const files = new SecretFiles();
+    const files = new SecretFileReader();
 
     const pair = await readCertificate(files, settings);
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { lineOf } from '../../src/cli/commands/job-lines.ts';
+import { lineNumberOf } from '../../src/cli/commands/job-lines.ts';
 import { parseJobTexts } from '../../src/cli/commands/job-texts.ts';
 
 const read = (text: string, file = 'jobs.yaml') => parseJobTexts(text, { file, what: file });
@@ -178,7 +178,8 @@ for (const [what, text, file, places] of [
     const [part] = await read(text, file);
     assert.ok(part);
 
-    for (const [field, line] of places) assert.equal(await lineOf({ ...part.place, item: 0 }, field), line, field);
+    for (const [field, line] of places)
+      assert.equal(await lineNumberOf({ ...part.place, item: 0 }, field), line, field);
   });
 }
 
@@ -187,5 +188,5 @@ test('the line of a job is found behind other JSON documents', async () => {
   const second = parts[1];
   assert.ok(second);
 
-  assert.equal(await lineOf({ ...second.place, item: undefined }, 'executor_config.command'), 3);
+  assert.equal(await lineNumberOf({ ...second.place, item: undefined }, 'executor_config.command'), 3);
 });

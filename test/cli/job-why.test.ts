@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { STANDARD_RETRY } from '../../src/jobs/retry.ts';
+import { DEFAULT_RETRY } from '../../src/jobs/retry.ts';
 import { executionView, jobView, NOW_MS, runView } from '../api/fake-backend.ts';
 import { serve } from './cli.ts';
 
@@ -46,7 +46,7 @@ test('why says that retries do not cover a node that died', async () => {
   for (const [changes, expected] of [
     [{ retries: 2 }, 'failed, since a node died; a lost attempt is tried again only with on_lost: retry'],
     [
-      { retries: 2, retry: { ...STANDARD_RETRY } },
+      { retries: 2, retry: { ...DEFAULT_RETRY } },
       'failed, since a node died; a lost attempt is tried again only if retry.on names lost',
     ],
     [{}, 'failed'],

@@ -3,16 +3,16 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { CodedError } from '../../src/base/errors.ts';
-import { advertisedAddress, stopProcessWith, takeAddress } from '../../src/cli/node/node-parts.ts';
+import { advertisedAddress, reserveAddress, stopProcessWith } from '../../src/cli/node/node-parts.ts';
 import { KeptLog } from '../cluster/nats-world.ts';
 
 const HOST = '127.0.0.1';
 
 test('for port 0 a free port is found, and nobody else gets it before it is released', async () => {
-  const address = await takeAddress({ host: HOST, port: 0 });
+  const address = await reserveAddress({ host: HOST, port: 0 });
   const { port } = address;
 
-  await assert.rejects(takeAddress({ host: HOST, port }), { code: 'address-in-use' });
+  await assert.rejects(reserveAddress({ host: HOST, port }), { code: 'address-in-use' });
   address.release();
   const server = createServer().listen({ host: HOST, port });
   await once(server, 'listening');
@@ -23,10 +23,10 @@ test('for port 0 a free port is found, and nobody else gets it before it is rele
 });
 
 test('a port that is given is looked at and left free', async () => {
-  const found = await takeAddress({ host: HOST, port: 0 });
+  const found = await reserveAddress({ host: HOST, port: 0 });
   found.release();
 
-  const address = await takeAddress({ host: HOST, port: found.port });
+  const address = await reserveAddress({ host: HOST, port: found.port });
   const server = createServer().listen(address);
   await once(server, 'listening');
   server.close();

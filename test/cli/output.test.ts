@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { duration, outputText, table, when } from '../../src/cli/commands/output.ts';
+import { duration, outputText, relativeTime, table } from '../../src/cli/commands/output.ts';
 
 const NOW_MS = Date.UTC(2026, 10, 25, 12);
 
@@ -27,7 +27,7 @@ for (const [instant, text] of [
   [null, '-'],
 ] as const) {
   test(`${instant} reads ${text}`, () => {
-    assert.equal(when(instant, NOW_MS), text);
+    assert.equal(relativeTime(instant, NOW_MS), text);
   });
 }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError } from '../../src/base/errors.ts';
-import { type Given, readSettings } from '../../src/cli/settings/read-settings.ts';
+import { readSettings, type SettingSources } from '../../src/cli/settings/read-settings.ts';
 import type { NodeCommand } from '../../src/cli/settings/row.ts';
 import type { NodeSettings } from '../../src/cli/settings/table.ts';
 import { createIntlZones } from '../../src/jobs/intl-zones.ts';
@@ -10,7 +10,7 @@ const ZONES = createIntlZones();
 const ENOUGH = { 'nats-url': 'nats://127.0.0.1:4222', 'data-dir': 'data', 'node-name': 'n1' };
 const REMOTE = { ...ENOUGH, 'nats-url': 'nats://nats.example:4222' };
 
-function settingsOf(node: NodeCommand, given: Partial<Given>): NodeSettings {
+function settingsOf(node: NodeCommand, given: Partial<SettingSources>): NodeSettings {
   return readSettings(
     node,
     { flags: {}, environment: {}, file: undefined, hostName: 'host7.example', ...given },
@@ -19,7 +19,7 @@ function settingsOf(node: NodeCommand, given: Partial<Given>): NodeSettings {
 }
 
 /** The lines of a refusal. */
-function refusal(node: NodeCommand, given: Partial<Given>): string[] {
+function refusal(node: NodeCommand, given: Partial<SettingSources>): string[] {
   try {
     settingsOf(node, given);
   } catch (error) {
@@ -79,7 +79,7 @@ test('--join takes names and addresses, and no other way to NATS beside it', () 
 });
 
 test('data lies where the system keeps such data of the user, unless a variable for it got lost', () => {
-  const directoryOf = (environment: Given['environment'], isRoot = false) => {
+  const directoryOf = (environment: SettingSources['environment'], isRoot = false) => {
     const { 'data-dir': _, ...flags } = ENOUGH;
     return settingsOf('agent', { flags, environment, isRoot }).dataDir;
   };

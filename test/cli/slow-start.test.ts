@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError } from '../../src/base/errors.ts';
-import { SLOW_MS, tellingSlow } from '../../src/base/slow-work.ts';
-import { type AskItself, putSampleJob } from '../../src/cli/node/dev-banner.ts';
-import { untilItCanRun } from '../../src/cli/node/dev-node.ts';
+import { SLOW_MS, warnIfSlow } from '../../src/base/slow-work.ts';
+import { type LocalRequest, putSampleJob } from '../../src/cli/node/dev-banner.ts';
+import { waitUntilRunnable } from '../../src/cli/node/dev-node.ts';
 import { FakeBackend } from '../api/fake-backend.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
@@ -25,7 +25,7 @@ function backendThat(fails: CodedError) {
 test('a node whose state does not answer in time is asked again', async () => {
   const { backend, looks } = backendThat(new CodedError('deadline', 'no answer within 5000 ms'));
 
-  await untilItCanRun(backend, { self: SELF });
+  await waitUntilRunnable(backend, { self: SELF });
 
   assert.equal(looks(), 3);
 });
@@ -35,7 +35,7 @@ test('a new node is up only when its cluster knows its executors', async () => {
   const health = async () => ({ isLeader: true }) as never;
   const members = async () => ({ items: [{ ...SELF, isAlive: true, executors: known.shift() }] }) as never;
 
-  await untilItCanRun({ health, members }, { self: SELF });
+  await waitUntilRunnable({ health, members }, { self: SELF });
 
   assert.deepEqual(known, []);
 });
@@ -48,7 +48,7 @@ test('a node whose cluster never learns its executors, as on a nearly full disk,
     return { items: [{ ...SELF, isAlive: true, executors: ['shell'] }] } as never;
   };
 
-  await untilItCanRun({ health, members }, { self: SELF });
+  await waitUntilRunnable({ health, members }, { self: SELF });
 
   assert.equal(looks, 32);
 });
@@ -56,12 +56,12 @@ test('a node whose cluster never learns its executors, as on a nearly full disk,
 test('a node whose state has failed does not start', async () => {
   const { backend } = backendThat(new CodedError('thread-died', 'it has died'));
 
-  await assert.rejects(untilItCanRun(backend, { self: SELF }), /it has died/);
+  await assert.rejects(waitUntilRunnable(backend, { self: SELF }), /it has died/);
 });
 
 test('the sample job waits for a server that is slow, and not for one that refuses it', async () => {
   const codes = [503, 404, 504, 201];
-  const ask: AskItself = async () => ({ statusCode: codes.shift() ?? 400, body: '' });
+  const ask: LocalRequest = async () => ({ statusCode: codes.shift() ?? 400, body: '' });
 
   await putSampleJob(ask, null);
 
@@ -78,7 +78,7 @@ test('whoever waits for a slow start is told for what, again and again', async (
     end = resolve;
   });
 
-  const told = tellingSlow({ clock, log }, 'its log', work);
+  const told = warnIfSlow({ clock, log }, 'its log', work);
   clock.advance(2 * SLOW_MS);
   end();
   await told;

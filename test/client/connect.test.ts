@@ -6,7 +6,7 @@ import { after, test } from 'node:test';
 import { promisify } from 'node:util';
 import { type Connection, connect } from 'carillon';
 import type { ApiContext } from '../../src/api/call.ts';
-import { createHttpDoor } from '../../src/api/doors/fastify-http.ts';
+import { createHttpTransport } from '../../src/api/doors/fastify-http.ts';
 import { parseNatsAddress } from '../../src/api/doors/nats-address.ts';
 import { startNatsService } from '../../src/api/doors/nats-service.ts';
 import { OPERATIONS } from '../../src/api/operation-table.ts';
@@ -28,7 +28,7 @@ interface Served {
 async function serveHttp(changes: Partial<ApiContext> = {}): Promise<Served> {
   const backend = new FakeBackend();
   const context = fakeContext(backend, { clock: new SystemClock({ unref: true }), ...changes });
-  const door = createHttpDoor({ context, nodeName: 'alpha', version: '0.1.0', apiToken: API_TOKEN });
+  const door = createHttpTransport({ context, nodeName: 'alpha', version: '0.1.0', apiToken: API_TOKEN });
   after(() => door.close(0));
   return { backend, url: await door.listen({ host: '127.0.0.1', port: 0 }) };
 }

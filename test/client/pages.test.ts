@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError } from '../../src/base/errors.ts';
 import type { ClientCall, ClientReply } from '../../src/client/client.ts';
-import { askList, askPages, everyItem } from '../../src/client/pages.ts';
+import { everyItem, fetchList, fetchPages } from '../../src/client/pages.ts';
 
 /** A server behind a NATS that carries `itemsMax` items in one answer; `change` happens after each answer. */
 function listServer(names: string[], itemsMax: number, change: (asked: number) => void = () => {}) {
@@ -32,8 +32,8 @@ const LETTERS = [...'abcdefghijklmnopqrstuvwxyz'];
 test('a list that NATS does not carry in one answer comes whole, in pages, as the server wrote it', async () => {
   const server = listServer([...LETTERS], 5);
 
-  const whole = await askList(server, { operation: 'list' }, {});
-  const part = await askList(server, { operation: 'list' }, { start: 2, end: 14 });
+  const whole = await fetchList(server, { operation: 'list' }, {});
+  const part = await fetchList(server, { operation: 'list' }, { start: 2, end: 14 });
 
   assert.deepEqual(namesIn(whole), LETTERS);
   assert.deepEqual(namesIn(part), LETTERS.slice(2, 14));
@@ -47,7 +47,7 @@ test('a job that goes while a list is read in pages takes no other one out of it
     if (asked === 4) names.splice(0, 0, 'A');
   });
 
-  const whole = await askList(server, { operation: 'list' }, {});
+  const whole = await fetchList(server, { operation: 'list' }, {});
 
   assert.deepEqual(
     LETTERS.slice(1).filter((name) => !namesIn(whole).includes(name)),
@@ -61,7 +61,7 @@ test('a list that never stands still is given with a warning', async () => {
   const names = Array.from({ length: 200 }, (_, number) => `job-${number}`);
   const server = listServer(names, 5, () => void names.splice(0, 3));
 
-  await askList(server, { operation: 'list' }, {});
+  await fetchList(server, { operation: 'list' }, {});
 
   assert.match(server.warnings.join(), /changed while it was being read/);
 });
@@ -75,7 +75,7 @@ test('pages that a cursor joins are one answer', async () => {
     return { status: 200, header: () => undefined, text };
   };
 
-  const { items, next, text } = await askPages({ ask }, { operation: 'run-list' }, 5_000);
+  const { items, next, text } = await fetchPages({ ask }, { operation: 'run-list' }, 5_000);
 
   assert.deepEqual(cursors, [undefined, '1', '2']);
   assert.equal(next, null);
@@ -116,7 +116,7 @@ test('pages that a cursor joins get smaller until NATS carries them, and all ite
     return { status: 200, header: () => undefined, text: `{"items":[${items.join()}],"next":${next}}` };
   };
 
-  const { items } = await askPages({ ask }, { operation: 'run-list' }, 2_000);
+  const { items } = await fetchPages({ ask }, { operation: 'run-list' }, 2_000);
   const refused = sizes.filter((size) => size > 60).length;
   const each: unknown[] = [];
   for await (const { id } of everyItem({ ask }, { operation: 'run-list' })) each.push(id);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError, type ErrorCode } from '../../src/base/errors.ts';
 import type { ClientCall, ClientReply } from '../../src/client/client.ts';
-import { Patience, patient } from '../../src/client/patience.ts';
+import { patient, RetryPolicy } from '../../src/client/patience.ts';
 
 const REPLY: ClientReply = { status: 200, header: () => undefined, text: '{}' };
 
@@ -18,8 +18,8 @@ function server(...codes: readonly ErrorCode[]) {
   return { ask, requestIds };
 }
 
-function patience(isAnswered = true): Patience {
-  return new Patience({ signal: new AbortController().signal, isAnswered });
+function patience(isAnswered = true): RetryPolicy {
+  return new RetryPolicy({ signal: new AbortController().signal, isAnswered });
 }
 
 test('a call is repeated under one request id while servers restart', async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLog } from '../../src/base/telemetry.ts';
-import { watchClock } from '../../src/cluster/clock-watch.ts';
+import { watchClockSkew } from '../../src/cluster/clock-watch.ts';
 import type { Peer } from '../../src/cluster/presence-peers.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
@@ -18,7 +18,7 @@ function linesBeside(aheadMs: Readonly<Record<string, number>>, heardSinceMs = 0
       ([name, ms]) => ({ heardMs, here: { name, wallMs: clock.now() + ms } }) as unknown as Peer,
     );
   };
-  const end = watchClock({ servers, clock, log: { ...silentLog, warn: (line) => void lines.push(line) } });
+  const end = watchClockSkew({ servers, clock, log: { ...silentLog, warn: (line) => void lines.push(line) } });
   clock.advance(30_000);
   end();
   return lines;

@@ -6,9 +6,9 @@ import {
   decodeEnvelope,
   ENVELOPE_BYTES,
   type Envelope,
-  type EnvelopeRefusal,
+  type EnvelopeRejection,
   encodeEnvelope,
-  NOBODY,
+  NULL_ID,
 } from '../../src/cluster/envelope.ts';
 import { type Arbitrary, fc } from '../helpers/seed.ts';
 
@@ -34,7 +34,7 @@ const ADDRESSEE: Addressee = { cluster: CLUSTER, nodeId: RECEIVER, boot: 9, key:
 const ids = fc
   .uint8Array({ minLength: 16, maxLength: 16 })
   .map((bytes) => Buffer.from(bytes).toString('hex'))
-  .filter((id) => id !== NOBODY);
+  .filter((id) => id !== NULL_ID);
 const u32 = fc.integer({ min: 1, max: 0xffff_ffff });
 const keys = fc.oneof(fc.constant(new Uint8Array(0)), fc.uint8Array({ minLength: 1, maxLength: 64 }));
 const envelopes: Arbitrary<Envelope> = fc.record({
@@ -44,7 +44,7 @@ const envelopes: Arbitrary<Envelope> = fc.record({
   cluster: ids,
   from: ids,
   fromBoot: u32,
-  to: fc.oneof(ids, fc.constant(NOBODY)),
+  to: fc.oneof(ids, fc.constant(NULL_ID)),
   toBoot: fc.oneof(fc.constant(0), u32),
   count: fc.integer({ min: 0, max: 2 ** 48 - 1 }),
   body: fc.uint8Array({ maxLength: 2_000 }),
@@ -56,7 +56,7 @@ test('an envelope comes back as it went', () => {
       const frame = encodeEnvelope(envelope, key);
       const decoded = decodeEnvelope(frame, envelope.channel, {
         cluster: envelope.cluster,
-        nodeId: envelope.to === NOBODY ? anyNode : envelope.to,
+        nodeId: envelope.to === NULL_ID ? anyNode : envelope.to,
         boot: envelope.toBoot === 0 ? anyBoot : envelope.toBoot,
         key,
       });
@@ -70,14 +70,14 @@ test('an envelope comes back as it went', () => {
 
 const REFUSALS: readonly {
   readonly title: string;
-  readonly reason: EnvelopeRefusal;
+  readonly reason: EnvelopeRejection;
   readonly envelope?: Partial<Envelope>;
   readonly addressee?: Partial<Addressee>;
   readonly key?: Uint8Array;
   readonly damage?: (frame: Buffer) => Uint8Array;
 }[] = [
   { title: 'another cluster', reason: 'cluster', envelope: { cluster: 'd'.repeat(32) } },
-  { title: 'a cluster before its genesis', reason: 'cluster', envelope: { cluster: NOBODY } },
+  { title: 'a cluster before its genesis', reason: 'cluster', envelope: { cluster: NULL_ID } },
   { title: 'another channel', reason: 'channel', envelope: { channel: 'exec' } },
   { title: 'another node', reason: 'addressee', envelope: { to: SENDER } },
   { title: 'an earlier life of the node', reason: 'boot', envelope: { toBoot: 8 } },

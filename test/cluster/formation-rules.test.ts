@@ -5,11 +5,11 @@ import {
   decideAgent,
   decideServer,
   type FormationView,
-  type Meeting,
+  type JoinProbe,
 } from '../../src/cluster/formation-rules.ts';
 import type { GenesisPromise } from '../../src/cluster/identity.ts';
 import type { Peer } from '../../src/cluster/presence-peers.ts';
-import type { Here } from '../../src/cluster/presence-word.ts';
+import type { Announcement } from '../../src/cluster/presence-word.ts';
 
 /** Nodes are called by their number; the id of a lower number is lower. */
 const idOf = (number: number): string => `${number}`.repeat(32);
@@ -20,7 +20,7 @@ function promiseOf(voters: readonly number[], clusterUuid = OLD): GenesisPromise
   return { clusterUuid, voters: voters.map(idOf), proposer: idOf(Math.min(...voters)) };
 }
 
-function peer(number: number, here: Partial<Here> = {}, others: Partial<Peer> = {}): Peer {
+function peer(number: number, here: Partial<Announcement> = {}, others: Partial<Peer> = {}): Peer {
   return {
     nodeId: idOf(number),
     boot: 1,
@@ -47,7 +47,12 @@ function peer(number: number, here: Partial<Here> = {}, others: Partial<Peer> = 
   };
 }
 
-function member(number: number, voters: readonly number[], here: Partial<Here> = {}, others: Partial<Peer> = {}): Peer {
+function member(
+  number: number,
+  voters: readonly number[],
+  here: Partial<Announcement> = {},
+  others: Partial<Peer> = {},
+): Peer {
   const voterNames = voters.map((voter) => `s${voter}`);
   const shared = { stage: 'running', clusterUuid: NEW, voters: voters.map(idOf), voterNames } as const;
   return peer(number, { ...shared, ...here }, others);
@@ -97,7 +102,7 @@ function decide({
   return decideServer(view);
 }
 
-function meetingOf(found: readonly string[]): Meeting {
+function meetingOf(found: readonly string[]): JoinProbe {
   return { addresses: ['s1:4280'], names: new Set(found), trouble: found.length === 0 ? 's1:4280: is silent' : '' };
 }
 

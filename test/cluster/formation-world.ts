@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { type Random, randomInteger } from '../../src/base/random.ts';
 import type { Log } from '../../src/base/telemetry.ts';
 import { type Formed, formOrJoin } from '../../src/cluster/formation.ts';
-import { type Guest, type Hall, isHeard, type Word } from '../../src/cluster/hall.ts';
+import { canHear, type Discovery, type DiscoveryMessage, type Participant } from '../../src/cluster/hall.ts';
 import { type Identity, type IdentityFiles, openIdentity } from '../../src/cluster/identity.ts';
 import { VirtualClock, type VirtualClockView } from '../base/virtual-clock.ts';
 
@@ -22,7 +22,7 @@ export class World {
   /** Pairs of nodes, as `from to` of their names, of which the second does not hear the first. */
   readonly cuts = new Set<string>();
   /** Called with each word that is said. */
-  onSaid: (word: Word) => void = () => {};
+  onSaid: (word: DiscoveryMessage) => void = () => {};
   readonly #visitors = new Set<Visitor>();
 
   constructor(random: Random) {
@@ -33,7 +33,7 @@ export class World {
     return Array.from({ length: 32 }, () => randomInteger(this.random, 0, 15).toString(16)).join('');
   }
 
-  enter(guest: Guest, boot: number): Visitor {
+  enter(guest: Participant, boot: number): Visitor {
     const visitor = new Visitor(guest, boot, this, (word) => this.#carry(visitor, word));
     this.#visitors.add(visitor);
     return visitor;
@@ -59,12 +59,12 @@ export class World {
     }
   }
 
-  #carry(speaker: Visitor, word: Word): void {
+  #carry(speaker: Visitor, word: DiscoveryMessage): void {
     if (!this.isHallOpen) return;
     this.onSaid(word);
     for (const visitor of this.#visitors) {
       const isCut = this.cuts.has(`${speaker.guest.name} ${visitor.guest.name}`);
-      if (isCut || !isHeard(speaker.guest, visitor.guest)) continue;
+      if (isCut || !canHear(speaker.guest, visitor.guest)) continue;
       const copies = this.random() < this.loss ? 0 : this.random() < this.duplicates ? 2 : 1;
       for (let copy = 0; copy < copies; copy += 1) {
         const delayMs = visitor === speaker ? 0 : this.random() * this.delayMsMax;
@@ -74,17 +74,17 @@ export class World {
   }
 }
 
-class Visitor implements Hall {
-  readonly guest: Guest;
+class Visitor implements Discovery {
+  readonly guest: Participant;
   readonly #boot: number;
   readonly #world: World;
-  readonly #carry: (word: Word) => void;
-  #listener: ((word: Word) => void) | undefined;
+  readonly #carry: (word: DiscoveryMessage) => void;
+  #listener: ((word: DiscoveryMessage) => void) | undefined;
   /** Its process stands still: it neither speaks nor hears. */
   isPaused = false;
   #isInside = true;
 
-  constructor(guest: Guest, boot: number, world: World, carry: (word: Word) => void) {
+  constructor(guest: Participant, boot: number, world: World, carry: (word: DiscoveryMessage) => void) {
     this.guest = guest;
     this.#boot = boot;
     this.#world = world;
@@ -99,11 +99,11 @@ class Visitor implements Hall {
     if (this.#isInside && !this.isPaused) this.#carry({ from: this.guest.nodeId, fromBoot: this.#boot, body });
   }
 
-  onMessage(listener: (word: Word) => void): void {
+  onMessage(listener: (word: DiscoveryMessage) => void): void {
     this.#listener = listener;
   }
 
-  hear(word: Word): void {
+  hear(word: DiscoveryMessage): void {
     if (this.#isInside && !this.isPaused && this.#world.isHallOpen) this.#listener?.(word);
   }
 

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { CodedError } from '../../src/base/errors.ts';
 import { seededRandom } from '../../src/base/random.ts';
 import { watchJobs } from '../../src/cluster/had-jobs.ts';
-import { joinCluster, noteJobs } from '../../src/cluster/identity.ts';
+import { joinCluster, saveHadJobs } from '../../src/cluster/identity.ts';
 import { type NodeWanted, TestNode, World } from './formation-world.ts';
 
 function setup(): World {
@@ -344,7 +344,7 @@ test('a server with jobs starts, though an empty cluster of the same name restar
   for (const node of [real, empty]) {
     node.start();
     await world.until(() => node.formed !== undefined);
-    if (node === real) await Promise.all([noteJobs(node.directory, true), world.advance(10)]);
+    if (node === real) await Promise.all([saveHadJobs(node.directory, true), world.advance(10)]);
     node.crash();
   }
 

@@ -2,7 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Log } from '../../src/base/telemetry.ts';
 import { watchJobs } from '../../src/cluster/had-jobs.ts';
-import { type IdentityFiles, noteLog, openIdentity, readIdentity, saveIdentity } from '../../src/cluster/identity.ts';
+import {
+  type IdentityFiles,
+  markHasLog,
+  openIdentity,
+  readIdentity,
+  saveIdentity,
+} from '../../src/cluster/identity.ts';
 
 async function setup(noted: { readonly hadJobs?: boolean }) {
   const disk: { bytes?: Uint8Array; writes: number; isFull: boolean } = { writes: 0, isFull: false };
@@ -17,7 +23,7 @@ async function setup(noted: { readonly hadJobs?: boolean }) {
   };
   const opened = await openIdentity(files, { clusterName: 'demo', nodeName: 's1', mint: () => '5'.repeat(32) });
   const identity = await saveIdentity(files, { ...opened, ...noted });
-  await noteLog(files, identity);
+  await markHasLog(files, identity);
   disk.writes = 0;
   const lines: string[] = [];
   const line = (message: string) => void lines.push(message);

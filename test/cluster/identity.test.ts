@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type IdentityFiles, joinCluster, keepPromise, noteLog, openIdentity } from '../../src/cluster/identity.ts';
+import { type IdentityFiles, joinCluster, markHasLog, openIdentity, savePromise } from '../../src/cluster/identity.ts';
 import { hasCode } from '../suites/storage-calls.ts';
 
 const NODE = '0123456789abcdef0123456789abcdef';
@@ -82,7 +82,7 @@ test('a node that joined its cluster stays in it', async () => {
 test('joining stores uuid and voters in one step and settles the promise', async () => {
   const { files, stored, writes } = setup();
   const fresh = await openIdentity(files, WANTED);
-  const promised = await keepPromise(files, fresh, PROMISE);
+  const promised = await savePromise(files, fresh, PROMISE);
   assert.deepEqual(stored(), { ...STORED, boot: 1, promise: PROMISE });
   const before = writes();
 
@@ -95,25 +95,25 @@ test('joining stores uuid and voters in one step and settles the promise', async
 
 test('a promise outlives a restart and goes to lower proposers only', async () => {
   const { files } = setup();
-  await keepPromise(files, await openIdentity(files, WANTED), { ...PROMISE, voters: [NODE], proposer: NODE });
+  await savePromise(files, await openIdentity(files, WANTED), { ...PROMISE, voters: [NODE], proposer: NODE });
   const again = await openIdentity(files, WANTED);
   assert.deepEqual(again.promise, { clusterUuid: OTHER, voters: [NODE], proposer: NODE });
 
-  const lower = await keepPromise(files, again, PROMISE);
+  const lower = await savePromise(files, again, PROMISE);
 
   assert.deepEqual(lower.promise, PROMISE);
-  await assert.rejects(async () => keepPromise(files, lower, { ...PROMISE, voters: [NODE], proposer: NODE }), {
+  await assert.rejects(async () => savePromise(files, lower, { ...PROMISE, voters: [NODE], proposer: NODE }), {
     name: 'AssertionError',
   });
 });
 
 test('that there is a log is noted once, and kept from start to start', async () => {
   const { files, stored, writes } = setup();
-  const noted = await noteLog(files, await openIdentity(files, WANTED));
+  const noted = await markHasLog(files, await openIdentity(files, WANTED));
   assert.deepEqual(stored(), { ...STORED, boot: 1, hasLog: true });
   const before = writes();
 
-  await noteLog(files, noted);
+  await markHasLog(files, noted);
   assert.equal(writes(), before);
 
   assert.equal((await openIdentity(files, WANTED)).hasLog, true);

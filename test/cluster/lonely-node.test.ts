@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LonelyNode } from '../../src/cluster/lonely-node.ts';
+import { LeaderlessFailover } from '../../src/cluster/lonely-node.ts';
 
 test('a node without a leader tries another server of NATS after 8 s, then ever more rarely, until it has one', () => {
-  const node = new LonelyNode();
+  const node = new LeaderlessFailover();
   const moves = (fromS: number, toS: number): number[] =>
     Array.from({ length: toS - fromS }, (_, second) => fromS + second).filter((second) =>
       node.shouldMove(false, second * 1_000),

@@ -1,7 +1,7 @@
 import { strict as assert } from 'node:assert';
 import type { Clock } from '../../src/base/time.ts';
-import { type Addressee, type EnvelopeRefusal, NOBODY } from '../../src/cluster/envelope.ts';
-import { Frames } from '../../src/cluster/frames.ts';
+import { type Addressee, type EnvelopeRejection, NULL_ID } from '../../src/cluster/envelope.ts';
+import { FrameCodec } from '../../src/cluster/frames.ts';
 import { PeerBoots } from '../../src/cluster/peer-boots.ts';
 import type { Arrival, Channel, Transport } from '../../src/cluster/transport.ts';
 
@@ -18,7 +18,7 @@ export interface EndpointNetwork {
 export class Endpoint implements Transport {
   readonly nodeId: string;
   readonly #isServer: boolean;
-  readonly #frames: Frames;
+  readonly #frames: FrameCodec;
   readonly #network: EndpointNetwork;
   #listener: ((arrival: Arrival) => void) | undefined;
   #unreachable: ((nodeId: string) => void) | undefined;
@@ -27,7 +27,7 @@ export class Endpoint implements Transport {
   constructor(self: Addressee, isServer: boolean, network: EndpointNetwork) {
     this.nodeId = self.nodeId;
     this.#isServer = isServer;
-    this.#frames = new Frames({ self, thread: 'main', boots: new PeerBoots(), clock: network.clock });
+    this.#frames = new FrameCodec({ self, thread: 'main', boots: new PeerBoots(), clock: network.clock });
     this.#network = network;
   }
 
@@ -44,7 +44,7 @@ export class Endpoint implements Transport {
 
   broadcast(channel: 'leader', body: Uint8Array): void {
     if (!this.#isAttached) return;
-    const seal = () => this.#frames.seal(channel, NOBODY, body);
+    const seal = () => this.#frames.seal(channel, NULL_ID, body);
     this.#network.broadcast(seal(), channel, seal);
   }
 
@@ -72,7 +72,7 @@ export class Endpoint implements Transport {
     return this.#isServer || channel === 'exec' || channel === 'leader';
   }
 
-  arrive(frame: Uint8Array, channel: Channel): EnvelopeRefusal | undefined {
+  arrive(frame: Uint8Array, channel: Channel): EnvelopeRejection | undefined {
     const opened = this.#frames.open(frame, channel);
     if (opened.type === 'refused') return opened.reason;
     this.#listener?.(opened.arrival);

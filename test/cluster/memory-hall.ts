@@ -1,6 +1,13 @@
 import { strict as assert } from 'node:assert';
-import type { EnvelopeRefusal } from '../../src/cluster/envelope.ts';
-import { type Hall, isHeard, openWord, type Speaker, sealWord, type Word } from '../../src/cluster/hall.ts';
+import type { EnvelopeRejection } from '../../src/cluster/envelope.ts';
+import {
+  canHear,
+  type Discovery,
+  type DiscoveryMessage,
+  decodeDiscoveryMessage,
+  encodeDiscoveryMessage,
+  type LocalParticipant,
+} from '../../src/cluster/hall.ts';
 import type { Channel } from '../../src/cluster/transport.ts';
 
 /** What a hall needs of its network. */
@@ -11,13 +18,13 @@ export interface HallNetwork {
 }
 
 /** One life of a node in the hall of a `MemoryNetwork`. */
-export class MemoryHall implements Hall {
-  readonly #speaker: Speaker;
+export class MemoryHall implements Discovery {
+  readonly #speaker: LocalParticipant;
   readonly #network: HallNetwork;
-  #listener: ((word: Word) => void) | undefined;
+  #listener: ((word: DiscoveryMessage) => void) | undefined;
   #isInside = true;
 
-  constructor(speaker: Speaker, network: HallNetwork) {
+  constructor(speaker: LocalParticipant, network: HallNetwork) {
     this.#speaker = speaker;
     this.#network = network;
   }
@@ -27,7 +34,7 @@ export class MemoryHall implements Hall {
   }
 
   isHeardBy(other: MemoryHall): boolean {
-    return isHeard(this.#speaker, other.#speaker);
+    return canHear(this.#speaker, other.#speaker);
   }
 
   get isOpen(): boolean {
@@ -35,10 +42,10 @@ export class MemoryHall implements Hall {
   }
 
   broadcast(body: Uint8Array): void {
-    if (this.#isInside) this.#network.say(sealWord(this.#speaker, body));
+    if (this.#isInside) this.#network.say(encodeDiscoveryMessage(this.#speaker, body));
   }
 
-  onMessage(listener: (word: Word) => void): void {
+  onMessage(listener: (word: DiscoveryMessage) => void): void {
     assert(this.#listener === undefined, 'discovery has one listener');
     this.#listener = listener;
   }
@@ -57,8 +64,8 @@ export class MemoryHall implements Hall {
     return channel === 'alive';
   }
 
-  arrive(frame: Uint8Array): EnvelopeRefusal | undefined {
-    const heard = openWord(this.#speaker, frame);
+  arrive(frame: Uint8Array): EnvelopeRejection | undefined {
+    const heard = decodeDiscoveryMessage(this.#speaker, frame);
     if (heard.type === 'refused') return heard.reason;
     this.#listener?.(heard.word);
     return undefined;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../src/base/random.ts';
-import { encodeEnvelope, NOBODY } from '../../src/cluster/envelope.ts';
+import { encodeEnvelope, NULL_ID } from '../../src/cluster/envelope.ts';
 import type { Transport } from '../../src/cluster/transport.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { transportSuite } from '../suites/transport.ts';
@@ -63,7 +63,7 @@ test('a doubled verdict is the sender saying it twice; the network may double no
   assert.deepEqual(arrived, ['5 a1>b forward twice', '10 a1>b forward twice']);
   assert.equal(network.counts.refused.replay, 0);
 
-  const fields = { channel: 'forward', thread: 'main', group: 0, cluster: NOBODY, from: A, fromBoot: 1 } as const;
+  const fields = { channel: 'forward', thread: 'main', group: 0, cluster: NULL_ID, from: A, fromBoot: 1 } as const;
   const caught = { ...fields, to: B, toBoot: 0, count: 1, body: say('twice') };
   network.inject('forward', B, encodeEnvelope(caught, new Uint8Array(0)));
   clock.advance(100);

@@ -1,7 +1,7 @@
 import { strict as assert } from 'node:assert';
 import type { Clock } from '../../src/base/time.ts';
-import { type EnvelopeRefusal, NOBODY } from '../../src/cluster/envelope.ts';
-import type { Hall } from '../../src/cluster/hall.ts';
+import { type EnvelopeRejection, NULL_ID } from '../../src/cluster/envelope.ts';
+import type { Discovery } from '../../src/cluster/hall.ts';
 import type { Channel, Transport } from '../../src/cluster/transport.ts';
 import { Endpoint } from './memory-endpoint.ts';
 import { MemoryHall } from './memory-hall.ts';
@@ -50,7 +50,7 @@ export interface NetworkCounts {
   /** By a verdict, a cut, because nobody was there or the network was down. */
   lost: number;
   oversized: number;
-  readonly refused: Record<EnvelopeRefusal, number>;
+  readonly refused: Record<EnvelopeRejection, number>;
 }
 
 /**
@@ -79,7 +79,7 @@ export class MemoryNetwork {
   #downs = 0;
 
   constructor(options: MemoryNetworkOptions) {
-    const { clock, cluster = NOBODY, key = NO_KEY, judge = atOnce, frameBytesMax = FRAME_BYTES_MAX } = options;
+    const { clock, cluster = NULL_ID, key = NO_KEY, judge = atOnce, frameBytesMax = FRAME_BYTES_MAX } = options;
     this.#clock = clock;
     this.#cluster = cluster;
     this.#key = key;
@@ -106,7 +106,7 @@ export class MemoryNetwork {
   }
 
   /** Lets a life of a node into the hall of this network. */
-  enterHall(nodeId: string, boot: number, options: HallOptions = {}): Hall {
+  enterHall(nodeId: string, boot: number, options: HallOptions = {}): Discovery {
     assert(!this.#halls.has(nodeId), `node ${nodeId} is in the hall already`);
     const { isServer = true, name = nodeId, key = this.#key } = options;
     const discovery = new MemoryHall(
@@ -175,7 +175,7 @@ export class MemoryNetwork {
 
   /** Bytes that a stranger, or somebody who caught a frame, puts on the network. `NOBODY`: to all who listen. */
   inject(channel: Channel, to: string, frame: Uint8Array): void {
-    const receivers = to !== NOBODY ? [to] : [...(channel === 'alive' ? this.#halls : this.#endpoints).keys()];
+    const receivers = to !== NULL_ID ? [to] : [...(channel === 'alive' ? this.#halls : this.#endpoints).keys()];
     for (const receiver of receivers) this.#send(STRANGER, frame, receiver, channel);
   }
 
@@ -246,7 +246,7 @@ interface Sender {
   hint?(nodeId: string): void;
 }
 
-const STRANGER: Sender = { nodeId: NOBODY };
+const STRANGER: Sender = { nodeId: NULL_ID };
 const NO_KEY = new Uint8Array(0);
 const FRAME_BYTES_MAX = 1024 * 1024;
 /** How long the word takes that nobody listened: one more way through NATS. */

@@ -13,7 +13,7 @@ import {
   openNatsConnection,
   PAYLOAD_BYTES_MIN,
 } from '../../src/cluster/nats-connection.ts';
-import { clientOptions, type NatsDoor } from '../../src/cluster/nats-door.ts';
+import { clientOptions, type NatsEndpoint } from '../../src/cluster/nats-door.ts';
 import { DEFAULT_LIMITS } from '../../src/raft/state.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { makeCertificates } from '../helpers/certificates.ts';
@@ -28,7 +28,7 @@ const HELLO = new TextEncoder().encode('hello');
 function setup() {
   const log = new KeptLog();
   const metrics = new CountingMetrics();
-  const open = (door: NatsDoor, more: Partial<NatsConnectionOptions> = {}): NatsConnection => {
+  const open = (door: NatsEndpoint, more: Partial<NatsConnectionOptions> = {}): NatsConnection => {
     const clock = new SystemClock({ unref: true });
     const connection = openNatsConnection({ door, nodeName: 's1', purpose: 'raft', clock, log, metrics, ...more });
     after(() => connection.close());
@@ -43,7 +43,7 @@ async function serve(options: NatsServerOptions = {}): Promise<NatsServer> {
   return server;
 }
 
-function doorOf({ port, token }: NatsServer): NatsDoor {
+function doorOf({ port, token }: NatsServer): NatsEndpoint {
   return { servers: [`127.0.0.1:${port}`], token };
 }
 

@@ -10,7 +10,7 @@ import { createServer as createTlsServer } from 'node:tls';
 import { promisify } from 'node:util';
 import { AuthorizationError, type NatsConnection } from 'nats';
 import { dialNats } from '../../src/cluster/nats-dial.ts';
-import type { NatsDoor } from '../../src/cluster/nats-door.ts';
+import type { NatsEndpoint } from '../../src/cluster/nats-door.ts';
 import { makeCertificates } from '../helpers/certificates.ts';
 import { temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { freePort } from '../helpers/free-port.ts';
@@ -22,7 +22,7 @@ async function serve(options: NatsServerOptions = {}): Promise<NatsServer> {
   return server;
 }
 
-function doorOf({ port, token }: NatsServer): NatsDoor {
+function doorOf({ port, token }: NatsServer): NatsEndpoint {
   return { servers: [`127.0.0.1:${port}`], token };
 }
 
@@ -45,7 +45,7 @@ async function serveHandshakeFirst(port: number, directory: string): Promise<num
   return (front.address() as AddressInfo).port;
 }
 
-async function dial(door: NatsDoor): Promise<NatsConnection> {
+async function dial(door: NatsEndpoint): Promise<NatsConnection> {
   const client = await dialNats(door, 's1/raft');
   after(() => client.close());
   return client;

@@ -5,7 +5,7 @@ import { nkeys } from 'nats';
 import { SystemClock } from '../../src/base/system-clock.ts';
 import { silentLog } from '../../src/base/telemetry.ts';
 import { openNatsConnection } from '../../src/cluster/nats-connection.ts';
-import type { NatsDoor } from '../../src/cluster/nats-door.ts';
+import type { NatsEndpoint } from '../../src/cluster/nats-door.ts';
 import { makeCertificates } from '../helpers/certificates.ts';
 import { temporaryDirectory } from '../helpers/dev-node.ts';
 import { startNatsServer } from '../helpers/nats-server.ts';
@@ -14,7 +14,7 @@ import { CountingMetrics, reached } from './nats-world.ts';
 /** A node connects; then `renew` changes what it needs, and the server is started anew and asks for that. */
 async function survives(
   { before, later }: { readonly before: string; readonly later: string },
-  door: Omit<NatsDoor, 'servers'>,
+  door: Omit<NatsEndpoint, 'servers'>,
   renew: () => Promise<void>,
 ): Promise<void> {
   const server = await startNatsServer({ token: 'secret', config: before });

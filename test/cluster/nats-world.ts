@@ -6,7 +6,7 @@ import { type NatsConnection as Client, connect } from 'nats';
 import { SystemClock } from '../../src/base/system-clock.ts';
 import { type Log, type LogFields, type Metrics, silentLog } from '../../src/base/telemetry.ts';
 import { type NatsConnection, openNatsConnection } from '../../src/cluster/nats-connection.ts';
-import { openNatsHall } from '../../src/cluster/nats-hall.ts';
+import { openNatsDiscovery } from '../../src/cluster/nats-hall.ts';
 import { openNatsTransport, Subjects } from '../../src/cluster/nats-transport.ts';
 import type { Channel } from '../../src/cluster/transport.ts';
 import { findNatsServer, isHeard, type NatsServer, startNatsServer } from '../helpers/nats-server.ts';
@@ -61,7 +61,7 @@ export class NatsWorld implements TransportSubject, HallSubject {
   async enter({ nodeId, boot, name = nodeId, isServer = true, key = KEY }: Life) {
     const connection = await this.connect(nodeId, 'hall');
     const { clock, metrics } = this;
-    return openNatsHall({
+    return openNatsDiscovery({
       speaker: { nodeId, boot, name, isServer, key },
       clusterName: CLUSTER_NAME,
       connection,

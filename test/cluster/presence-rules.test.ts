@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Identity } from '../../src/cluster/identity.ts';
 import type { Peer } from '../../src/cluster/presence-peers.ts';
-import { judgeRunning, judgeStart, type Standing } from '../../src/cluster/presence-rules.ts';
-import type { Here } from '../../src/cluster/presence-word.ts';
+import { checkRunning, checkStart, type LocalIncarnation } from '../../src/cluster/presence-rules.ts';
+import type { Announcement } from '../../src/cluster/presence-word.ts';
 
 const OWN = '5'.repeat(32);
 const LOWER = '1'.repeat(32);
@@ -23,12 +23,15 @@ const IDENTITY: Identity = {
   boot: 4,
 };
 
-function standing(stage: Standing['stage'], change: Partial<Standing & Identity> = {}): Standing {
+function standing(
+  stage: LocalIncarnation['stage'],
+  change: Partial<LocalIncarnation & Identity> = {},
+): LocalIncarnation {
   const { clusterUuid = CLUSTER, isServer = true, knownBoot = 0 } = change;
   return { identity: { ...IDENTITY, clusterUuid }, isServer, life: LIFE, stage, knownBoot };
 }
 
-function peer(nodeId: string, here: Partial<Here>, others: Partial<Peer> = {}): Peer {
+function peer(nodeId: string, here: Partial<Announcement>, others: Partial<Peer> = {}): Peer {
   return {
     nodeId,
     boot: 1,
@@ -57,7 +60,7 @@ function peer(nodeId: string, here: Partial<Here>, others: Partial<Peer> = {}): 
 
 interface StartCase {
   readonly title: string;
-  readonly self: Standing;
+  readonly self: LocalIncarnation;
   readonly lives: readonly Peer[];
   /** Nothing: it may go on. */
   readonly refused?: readonly [code: string, text: RegExp];
@@ -192,7 +195,7 @@ const START_CASES: readonly StartCase[] = [
 
 for (const { title, self, lives, refused } of START_CASES) {
   test(`a life ${title}`, () => {
-    const refusal = judgeStart(self, lives);
+    const refusal = checkStart(self, lives);
 
     assert.equal(refusal?.code, refused?.[0]);
     if (refused !== undefined) assert.match(refusal?.message ?? '', refused[1]);
@@ -241,7 +244,7 @@ test('a cluster that never had jobs stops for one of its name that had, and for 
   const empty = { ...standing('running'), isEmpty: true };
   const types = [true, false, undefined].map((hadJobs) => {
     const had = hadJobs === undefined ? {} : { hadJobs };
-    return judgeRunning(empty, peer(HIGHER, { clusterUuid: FOREIGN, ...had }))?.type;
+    return checkRunning(empty, peer(HIGHER, { clusterUuid: FOREIGN, ...had }))?.type;
   });
 
   assert.deepEqual(types, ['replaced', 'conflict', 'conflict']);
@@ -250,12 +253,12 @@ test('a cluster that never had jobs stops for one of its name that had, and for 
 test('an agent that was new when its cluster was recovered without it goes on, as others do', () => {
   const agent = { ...standing('running'), isServer: false, isEmpty: true };
 
-  assert.equal(judgeRunning(agent, peer(HIGHER, { clusterUuid: FOREIGN, hadJobs: true }))?.type, 'conflict');
+  assert.equal(checkRunning(agent, peer(HIGHER, { clusterUuid: FOREIGN, hadJobs: true }))?.type, 'conflict');
 });
 
 for (const { title, other, type, text } of RUNNING_CASES) {
   test(`a life that runs ${title}`, () => {
-    const collision = judgeRunning(standing('running'), other);
+    const collision = checkRunning(standing('running'), other);
 
     assert.equal(collision?.type, type);
     if (text !== undefined) assert.match(collision?.message ?? '', text);

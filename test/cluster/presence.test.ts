@@ -1,11 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLog } from '../../src/base/telemetry.ts';
-import type { Hall, Word } from '../../src/cluster/hall.ts';
+import type { Discovery, DiscoveryMessage } from '../../src/cluster/hall.ts';
 import { encodeFrame } from '../../src/cluster/json-frame.ts';
 import { Presence } from '../../src/cluster/presence.ts';
 import { PEERS_MAX, type Peer, Peers, STARTING_MAX } from '../../src/cluster/presence-peers.ts';
-import { ANSWERS_MAX, decodeHere, encodeHere, type Here } from '../../src/cluster/presence-word.ts';
+import {
+  ANSWERS_MAX,
+  type Announcement,
+  decodeAnnouncement,
+  encodeAnnouncement,
+} from '../../src/cluster/presence-word.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { fc } from '../helpers/seed.ts';
 
@@ -16,7 +21,7 @@ const CLUSTER = 'c'.repeat(32);
 
 const idOf = (number: number): string => number.toString(16).padStart(32, '0');
 
-const HERE: Here = {
+const HERE: Announcement = {
   life: 'b'.repeat(32),
   name: 's2',
   isServer: true,
@@ -35,13 +40,13 @@ const HERE: Here = {
 
 function setup(isServer = true) {
   const clock = new VirtualClock();
-  const said: (Here & { atMs: number })[] = [];
+  const said: (Announcement & { atMs: number })[] = [];
   const lives: [nodeId: string, boot: number][] = [];
-  let listener: (word: Word) => void = () => {};
-  const discovery: Hall = {
+  let listener: (word: DiscoveryMessage) => void = () => {};
+  const discovery: Discovery = {
     isOpen: true,
     broadcast(body) {
-      const here = decodeHere(body);
+      const here = decodeAnnouncement(body);
       assert(here !== undefined, 'says what others understand');
       said.push({ ...here, atMs: clock.monotonic() });
     },
@@ -72,8 +77,8 @@ function setup(isServer = true) {
     onMustStop: () => assert.fail('must not stop'),
     onPeerBoot: (nodeId, boot) => lives.push([nodeId, boot]),
   });
-  const hear = (here: Partial<Here>, from = OTHER, fromBoot = 1) =>
-    listener({ from, fromBoot, body: encodeHere({ ...HERE, ...here }) });
+  const hear = (here: Partial<Announcement>, from = OTHER, fromBoot = 1) =>
+    listener({ from, fromBoot, body: encodeAnnouncement({ ...HERE, ...here }) });
   const hearBytes = (body: Uint8Array) => listener({ from: OTHER, fromBoot: 1, body });
   return { clock, said, lives, presence, hear, hearBytes };
 }
@@ -263,8 +268,8 @@ test('rubbish in the hall changes nothing', () => {
 
 test('a word with any one field spoilt is not understood', () => {
   const whole = { ...HERE, clusterUuid: CLUSTER, voters: [OTHER], voterNames: ['s2'] };
-  assert.deepEqual(decodeHere(encodeHere(whole)), { type: 'here', ...whole });
-  const spoilt: Record<keyof Here, readonly unknown[]> = {
+  assert.deepEqual(decodeAnnouncement(encodeAnnouncement(whole)), { type: 'here', ...whole });
+  const spoilt: Record<keyof Announcement, readonly unknown[]> = {
     life: ['x', 1, null],
     name: ['', 'S1', 's 1', 'a'.repeat(64), 1, 's1\u001b[2J'],
     isServer: [1, null],
@@ -287,18 +292,18 @@ test('a word with any one field spoilt is not understood', () => {
   for (const [field, values] of Object.entries(spoilt)) {
     for (const value of values) {
       const body = encodeFrame({ type: 'here', ...whole, [field]: value });
-      assert.equal(decodeHere(body), undefined, `${field}: ${JSON.stringify(value)}`);
+      assert.equal(decodeAnnouncement(body), undefined, `${field}: ${JSON.stringify(value)}`);
     }
     // Earlier builds say nothing of learners and levels, and a node with another NATS has no peer.
     if (['learners', 'membershipIndex', 'knownLevel', 'natsPeer', 'hadJobs', 'wallMs'].includes(field)) continue;
-    const { [field as keyof Here]: _, ...rest } = whole;
-    assert.equal(decodeHere(encodeFrame({ type: 'here', ...rest })), undefined, `no ${field}`);
+    const { [field as keyof Announcement]: _, ...rest } = whole;
+    assert.equal(decodeAnnouncement(encodeFrame({ type: 'here', ...rest })), undefined, `no ${field}`);
   }
 });
 
 test('peers are remembered up to a bound; the one that was silent longest goes', () => {
   const peers = new Peers();
-  const peer = (number: number, here: Partial<Here>): Peer => ({
+  const peer = (number: number, here: Partial<Announcement>): Peer => ({
     nodeId: idOf(number),
     boot: 1,
     heardMs: number,
@@ -319,7 +324,7 @@ test('peers are remembered up to a bound; the one that was silent longest goes',
 
 test('a life that starts hides none that runs, and an older one comes too late', () => {
   const peers = new Peers();
-  const peer = (boot: number, stage: Here['stage'], isProven = false): Peer => ({
+  const peer = (boot: number, stage: Announcement['stage'], isProven = false): Peer => ({
     nodeId: OTHER,
     boot,
     heardMs: 0,

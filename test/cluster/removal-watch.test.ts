@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLog } from '../../src/base/telemetry.ts';
-import type { Hall, Word } from '../../src/cluster/hall.ts';
+import type { Discovery, DiscoveryMessage } from '../../src/cluster/hall.ts';
 import { Presence } from '../../src/cluster/presence.ts';
-import { encodeHere } from '../../src/cluster/presence-word.ts';
+import { encodeAnnouncement } from '../../src/cluster/presence-word.ts';
 import { watchRemoval } from '../../src/cluster/removal-watch.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
@@ -14,8 +14,8 @@ const CLUSTER = 'c'.repeat(32);
 /** A running server whose log has a configuration of index 10 that names it or not, and one other that may speak. */
 function setup(isNamed: boolean) {
   const clock = new VirtualClock();
-  let hear: (word: Word) => void = () => {};
-  const discovery: Hall = {
+  let hear: (word: DiscoveryMessage) => void = () => {};
+  const discovery: Discovery = {
     isOpen: true,
     broadcast: () => {},
     onMessage(listener) {
@@ -48,7 +48,7 @@ function setup(isNamed: boolean) {
   const pass = (seconds: number, said: { readonly index: number; readonly voters: readonly string[] } | null) => {
     for (let second = 0; second < seconds; second += 1) {
       if (said !== null) {
-        const body = encodeHere({
+        const body = encodeAnnouncement({
           life: 'b'.repeat(32),
           name: 's2',
           isServer: true,

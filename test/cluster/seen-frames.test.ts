@@ -1,19 +1,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Envelope, NOBODY } from '../../src/cluster/envelope.ts';
-import { LATE_MS, SENDERS_MAX, SeenFrames } from '../../src/cluster/seen-frames.ts';
+import { type Envelope, NULL_ID } from '../../src/cluster/envelope.ts';
+import { LATE_MS, ReplayGuard, SENDERS_MAX } from '../../src/cluster/seen-frames.ts';
 
 const [A, B] = ['a'.repeat(32), 'b'.repeat(32)] as const;
 
 function setup() {
-  const seen = new SeenFrames();
+  const seen = new ReplayGuard();
   return {
     hear(count: number, { nowMs = 0, ...fields }: Partial<Envelope> & { readonly nowMs?: number } = {}): boolean {
       const envelope: Envelope = {
         channel: 'raft',
         thread: 'main',
         group: 0,
-        cluster: NOBODY,
+        cluster: NULL_ID,
         from: A,
         fromBoot: 1,
         to: B,

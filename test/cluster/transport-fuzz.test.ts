@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Random, randomInteger } from '../../src/base/random.ts';
-import { NOBODY } from '../../src/cluster/envelope.ts';
+import { NULL_ID } from '../../src/cluster/envelope.ts';
 import type { Channel } from '../../src/cluster/transport.ts';
 import { pick, testRandom } from '../helpers/seed.ts';
 import { A, B, CLUSTER, seal } from '../suites/strange-frames.ts';
@@ -46,8 +46,8 @@ test('rubbish on every internal subject changes nothing, is counted, and stops n
 
 /** Random bytes, or a good frame of the channel that was harmed in one way or another. */
 function rubbish(random: Random, channel: Channel): Uint8Array {
-  const to = channel === 'alive' || channel === 'leader' ? NOBODY : B;
-  const cluster = channel === 'alive' ? NOBODY : CLUSTER;
+  const to = channel === 'alive' || channel === 'leader' ? NULL_ID : B;
+  const cluster = channel === 'alive' ? NULL_ID : CLUSTER;
   const body = bytes(random, randomInteger(random, 0, 200));
   const good = Buffer.from(seal({ channel, to, cluster, body }));
   const others = CHANNELS.filter((other) => other !== channel);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Shortages } from '../../src/dispatcher/shortages.ts';
+import { DiskShortages } from '../../src/dispatcher/shortages.ts';
 import type { ClusterShortage } from '../../src/scheduler/state/shortage.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
@@ -16,7 +16,7 @@ function setup(words: readonly Word[]) {
   const lines: string[] = [];
   const log = { info: (line: string) => lines.push(line), warn: (line: string) => lines.push(line) };
   const voters = words.map((_, position) => `s${position + 1}`);
-  const shortages = new Shortages({ clock, log, voters: () => voters, nameOf: (node) => `name-of-${node}` });
+  const shortages = new DiskShortages({ clock, log, voters: () => voters, nameOf: (node) => `name-of-${node}` });
   shortages.restart();
   const say = (): void => {
     for (const [position, word] of words.entries()) {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { ExecutorAnswer } from '../../src/executors/executor-message.ts';
+import type { ExecutorReply } from '../../src/executors/executor-message.ts';
 import type { Finish } from '../../src/executors/protocol.ts';
 import { ExecutorWorld } from './executor-world.ts';
 
@@ -8,7 +8,7 @@ test('drain starts nothing new and is answered once nothing runs and all is dura
   const world = await ExecutorWorld.welcomed({ slots: 1 });
   world.execute(world.item('runs'), world.item('waits'));
   world.advance(1);
-  const answers: ExecutorAnswer[] = [];
+  const answers: ExecutorReply[] = [];
 
   world.actor.ask({ type: 'drain' }, 60_000, (outcome) => {
     if (outcome.type === 'answer') answers.push(outcome.answer);
@@ -42,7 +42,7 @@ test('what runs on when the drain is over is told to end, each with its own grac
   const world = await ExecutorWorld.welcomed({ slots: 3 });
   world.execute(world.item('brief', { graceMs: 100 }), world.item('usual'), world.item('ready'));
   world.advance(1);
-  const answers: ExecutorAnswer[] = [];
+  const answers: ExecutorReply[] = [];
   world.actor.ask({ type: 'drain' }, 60_000, () => {});
 
   world.actor.ask({ type: 'end-running' }, 1_000, (outcome) => {

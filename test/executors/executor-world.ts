@@ -4,8 +4,8 @@ import { seededRandom } from '../../src/base/random.ts';
 import { noMetrics, silentLog } from '../../src/base/telemetry.ts';
 import type { Ending, Executor, Task } from '../../src/executors/executor.ts';
 import { createExecutorActor } from '../../src/executors/executor-actor.ts';
-import type { ExecutorActorOptions, ExecutorAnswer, ExecutorMessage } from '../../src/executors/executor-message.ts';
-import type { ExecuteItem, Finish, FromNode, OutputChunk, PartAnswer } from '../../src/executors/protocol.ts';
+import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from '../../src/executors/executor-message.ts';
+import type { ExecuteItem, Finish, FromNode, OutputChunk, PartResponse } from '../../src/executors/protocol.ts';
 import { openNodeStore } from '../../src/executors/results/node-store.ts';
 import { VirtualTurns } from '../actors/virtual-turns.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
@@ -74,12 +74,12 @@ export class ExecutorWorld {
   readonly toLeader: { leader: string; message: FromNode }[] = [];
   readonly chunks: { server: string; chunk: OutputChunk }[] = [];
   /** Of outputs that grow, for those who read them. */
-  readonly parts: { server: string; part: PartAnswer }[] = [];
+  readonly parts: { server: string; part: PartResponse }[] = [];
   readonly stops: unknown[] = [];
   readonly database: MemoryDatabase;
   writeDelayMs = 1;
   servers = ['s1', 's2', 's3'];
-  actor!: ActorRef<ExecutorMessage, ExecutorAnswer>;
+  actor!: ActorRef<ExecutorMessage, ExecutorReply>;
   #boot = 0;
   #options: Partial<ExecutorActorOptions>;
 
@@ -235,8 +235,8 @@ export class ExecutorWorld {
     return [...servers];
   }
 
-  state(): Extract<ExecutorAnswer, { type: 'state' }> {
-    let state: ExecutorAnswer | undefined;
+  state(): Extract<ExecutorReply, { type: 'state' }> {
+    let state: ExecutorReply | undefined;
     this.actor.ask({ type: 'inspect' }, 1_000, (outcome) => {
       if (outcome.type === 'answer') state = outcome.answer;
     });

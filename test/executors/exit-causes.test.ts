@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SILENT_STOP } from '../../src/executors/endings.ts';
+import { NODE_STALLED_STOP } from '../../src/executors/endings.ts';
 import type { FromHost } from '../../src/executors/hosts/host-protocol.ts';
 import { NodeLease } from '../../src/executors/hosts/node-lease.ts';
-import { GrowingRoom } from '../../src/executors/hosts/system-growing-room.ts';
+import { OutputBudget } from '../../src/executors/hosts/system-growing-room.ts';
 import { machineMs } from '../../src/executors/hosts/system-machine-clock.ts';
 import { childWorkOf } from '../../src/executors/shell/shell-executor.ts';
 import { kernelKills } from '../../src/executors/shell/system-exit-causes.ts';
 import { ShellHost, type ShellHostOptions } from '../../src/executors/shell/system-shell-host.ts';
 import { SpawnLauncher } from '../../src/executors/shell/system-spawn-launcher.ts';
-import { endingWords } from '../../src/jobs/outcome-words.ts';
+import { describeEnding } from '../../src/jobs/outcome-words.ts';
 import { taskOf, textOf } from './running.ts';
 import { line, ShellWorld } from './shell-world.ts';
 
@@ -18,7 +18,7 @@ const world = new ShellWorld();
 function newHost(options: Pick<ShellHostOptions, 'send'> & Partial<ShellHostOptions>): ShellHost {
   return new ShellHost({
     launcher: new SpawnLauncher(),
-    room: new GrowingRoom({ directory: '', minFreeBytes: 0 }),
+    room: new OutputBudget({ directory: '', minFreeBytes: 0 }),
     lease: new NodeLease(),
     ...options,
   });
@@ -99,7 +99,7 @@ test('an attempt that may begin anew elsewhere gets no more time to end than the
     newHost({ lease, send: (message) => message.type === 'ended' && resolve(message) }).receive({ type: 'work', work });
   });
 
-  assert.deepEqual([ending.reason, textOf(ending)], [SILENT_STOP.reason, '']);
+  assert.deepEqual([ending.reason, textOf(ending)], [NODE_STALLED_STOP.reason, '']);
 });
 
 test('a command that is not found is told with user, directory and PATH', async () => {
@@ -115,8 +115,8 @@ test('a command that is not found is told with user, directory and PATH', async 
 test('the cause of an end is told before its exit code', () => {
   const end = { outcome: 'failed', exit_code: 137, signal: null };
 
-  assert.equal(endingWords({ ...end, reason: 'memory limit' }), 'memory limit');
-  assert.equal(endingWords({ ...end, reason: 'exit status 137' }), 'exit code 137');
-  assert.equal(endingWords({ ...end, reason: 'node-stopped', signal: 'SIGTERM' }), 'its node stopped');
-  assert.equal(endingWords({ ...end, reason: 'node-stopped', outcome: 'lost' }), 'its node stopped');
+  assert.equal(describeEnding({ ...end, reason: 'memory limit' }), 'memory limit');
+  assert.equal(describeEnding({ ...end, reason: 'exit status 137' }), 'exit code 137');
+  assert.equal(describeEnding({ ...end, reason: 'node-stopped', signal: 'SIGTERM' }), 'its node stopped');
+  assert.equal(describeEnding({ ...end, reason: 'node-stopped', outcome: 'lost' }), 'its node stopped');
 });

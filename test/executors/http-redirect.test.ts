@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ASKS_MAX, type Ask, nextAsk } from '../../src/executors/http/http-redirect.ts';
+import { HOPS_MAX, type Hop, nextHop } from '../../src/executors/http/http-redirect.ts';
 
 const FIRST = 'http://one.test/a/b?c=d';
 
-function askOf(change: Partial<Ask> = {}): Ask {
+function askOf(change: Partial<Hop> = {}): Hop {
   const headers = [
     ['X-Mine', '1'],
     ['Content-Type', 'text/plain'],
@@ -14,11 +14,11 @@ function askOf(change: Partial<Ask> = {}): Ask {
   return { method: 'POST', url: new URL(FIRST), headers, body: 'hello', ...change };
 }
 
-function next(ask: Ask, status: number, location?: string, asks = 1) {
-  return nextAsk(ask, new URL(FIRST), asks, status, location);
+function next(ask: Hop, status: number, location?: string, asks = 1) {
+  return nextHop(ask, new URL(FIRST), asks, status, location);
 }
 
-function followed(ask: Ask, status: number, location: string): Ask {
+function followed(ask: Hop, status: number, location: string): Hop {
   const found = next(ask, status, location);
   assert(found.type === 'ask', JSON.stringify(found));
   return found.ask;
@@ -99,7 +99,7 @@ test('a Host of its own goes to no other host', () => {
 });
 
 test('after so many requests it is enough', () => {
-  assert.equal(next(askOf(), 302, '/x', ASKS_MAX - 1).type, 'ask');
-  assert.equal(next(askOf(), 302, '/x', ASKS_MAX).type, 'fault');
-  assert.equal(next(askOf(), 200, undefined, ASKS_MAX).type, 'answer');
+  assert.equal(next(askOf(), 302, '/x', HOPS_MAX - 1).type, 'ask');
+  assert.equal(next(askOf(), 302, '/x', HOPS_MAX).type, 'fault');
+  assert.equal(next(askOf(), 200, undefined, HOPS_MAX).type, 'answer');
 });

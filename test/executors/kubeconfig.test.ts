@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { findCluster } from '../../src/executors/clients/system-kubeconfig.ts';
-import { KubernetesApi, NoAnswer } from '../../src/executors/clients/system-kubernetes-api.ts';
+import { ApiUnavailable, KubernetesApi } from '../../src/executors/clients/system-kubernetes-api.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'carillon-kubeconfig-'));
 after(() => rmSync(directory, { recursive: true }));
@@ -61,6 +61,6 @@ test('a cluster that has too much to do is asked again when it says so', async (
     .ask('GET', '/x')
     .catch((error) => error);
 
-  assert.ok(failure instanceof NoAnswer);
+  assert.ok(failure instanceof ApiUnavailable);
   assert.equal(failure.againMs, 7_000, failure.message);
 });

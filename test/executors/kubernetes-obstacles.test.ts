@@ -6,9 +6,9 @@ import type { KubernetesOptions } from '../../src/executors/clients/kubernetes-j
 import type { Job, Pod } from '../../src/executors/clients/kubernetes-status.ts';
 import type { KubernetesApi } from '../../src/executors/clients/system-kubernetes-api.ts';
 import { Obstacles } from '../../src/executors/clients/system-kubernetes-obstacles.ts';
-import { heldStop, timeLimitStop } from '../../src/executors/endings.ts';
+import { blockedStop, timeLimitStop } from '../../src/executors/endings.ts';
 import { readOptions } from '../../src/jobs/options/read-options.ts';
-import { endingWords } from '../../src/jobs/outcome-words.ts';
+import { describeEnding } from '../../src/jobs/outcome-words.ts';
 import { KubernetesWorld, outputOf } from './kubernetes/world.ts';
 import { run, textOf } from './running.ts';
 
@@ -80,8 +80,8 @@ test('a Job that found no machine by the end of its time says why', async () => 
 
   assert.ok(failure instanceof AttemptFailure);
   assert.match(failure.reason, /^Unschedulable: 0\/1 nodes are available: /);
-  const reason = heldStop(timeLimitStop(2_000), failure.reason).reason;
-  const words = endingWords({ outcome: 'timed-out', reason, exit_code: null, signal: null });
+  const reason = blockedStop(timeLimitStop(2_000), failure.reason).reason;
+  const words = describeEnding({ outcome: 'timed-out', reason, exit_code: null, signal: null });
   assert.match(words, /^took too long and was ended: Unschedulable: 0\/1 nodes/);
 });
 

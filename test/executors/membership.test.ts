@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { ExecutorAnswer } from '../../src/executors/executor-message.ts';
+import type { ExecutorReply } from '../../src/executors/executor-message.ts';
 import { ExecutorWorld } from './executor-world.ts';
 
 /** Asks, and keeps the answers that come sooner or later. */
-function ask(world: ExecutorWorld, type: 'drain' | 'leave'): ExecutorAnswer[] {
-  const answers: ExecutorAnswer[] = [];
+function ask(world: ExecutorWorld, type: 'drain' | 'leave'): ExecutorReply[] {
+  const answers: ExecutorReply[] = [];
   world.actor.ask({ type }, 60_000, (outcome) => {
     if (outcome.type === 'answer') answers.push(outcome.answer);
   });

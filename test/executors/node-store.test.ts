@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { finishKey, markKey, openNodeStore, putFinish, putMark } from '../../src/executors/results/node-store.ts';
+import {
+  finishKey,
+  openNodeStore,
+  putFinish,
+  putStartRecord,
+  startRecordKey,
+} from '../../src/executors/results/node-store.ts';
 import { UNKNOWN_FINISH } from '../../src/jobs/execution.ts';
 import type { Write } from '../../src/store/storage.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
@@ -10,15 +16,15 @@ test('attempts whose rows are torn or stand in a wrong place have no result, and
   const clock = new VirtualClock();
   const storage = new MemoryDatabase({ label: 'node', clock }).open();
   const finish = putFinish({ ...UNKNOWN_FINISH, execution: 'whole', outcome: 'succeeded', finishedAtMs: 7 });
-  const mark = putMark({ execution: 'going', fence: 3, startedAtMs: 5, job: 'job', run: 'run' });
+  const mark = putStartRecord({ execution: 'going', fence: 3, startedAtMs: 5, job: 'job', run: 'run' });
   const torn = (value: Uint8Array) => value.subarray(0, value.length / 2);
   const rows: Write[] = [
     finish,
     mark,
     { type: 'put', key: finishKey('torn'), value: torn(finish.value) },
     { type: 'put', key: finishKey('misdirected'), value: finish.value },
-    { type: 'put', key: markKey('torn-mark'), value: torn(mark.value) },
-    { type: 'put', key: markKey('misdirected-mark'), value: finish.value },
+    { type: 'put', key: startRecordKey('torn-mark'), value: torn(mark.value) },
+    { type: 'put', key: startRecordKey('misdirected-mark'), value: finish.value },
   ];
   storage.write(rows, () => {});
   clock.advance(1);

@@ -4,8 +4,8 @@ import type { ActorRef } from '../../src/actors/actor.ts';
 import { ActorSystem } from '../../src/actors/system.ts';
 import { seededRandom } from '../../src/base/random.ts';
 import { noMetrics, silentLog } from '../../src/base/telemetry.ts';
-import { type BetweenOutputs, type OutputChunk, outputMessage } from '../../src/executors/protocol.ts';
-import type { OutputAnswer, OutputMessage } from '../../src/executors/results/output-actor.ts';
+import { type OutputChunk, type OutputPeerMessage, outputMessage } from '../../src/executors/protocol.ts';
+import type { OutputMessage, OutputReply } from '../../src/executors/results/output-actor.ts';
 import { createOutputActor } from '../../src/executors/results/output-actor.ts';
 import { readOutput } from '../../src/executors/results/output-store.ts';
 import { VirtualTurns } from '../actors/virtual-turns.ts';
@@ -29,8 +29,8 @@ function setup(jobBytesMax = 1_000_000) {
     turns,
     onStopProcess: (error) => stops.push(error),
   });
-  const between: [server: string, message: BetweenOutputs][] = [];
-  const actor: ActorRef<OutputMessage, OutputAnswer> = system.spawn({
+  const between: [server: string, message: OutputPeerMessage][] = [];
+  const actor: ActorRef<OutputMessage, OutputReply> = system.spawn({
     name: 'output',
     create: createOutputActor({
       server: 's1',
@@ -65,7 +65,7 @@ function setup(jobBytesMax = 1_000_000) {
     turns.runAll();
     return found;
   };
-  const hear = (server: string, message: BetweenOutputs): void => {
+  const hear = (server: string, message: OutputPeerMessage): void => {
     actor.send({ type: 'from-server', server, message });
     turns.runAll();
   };

@@ -4,7 +4,7 @@ import { closeSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readlinkSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { GrowingRoom, type GrowingRoomOptions } from '../../src/executors/hosts/system-growing-room.ts';
+import { OutputBudget, type OutputBudgetOptions } from '../../src/executors/hosts/system-growing-room.ts';
 import { OutputFiles } from '../../src/executors/shell/system-output-files.ts';
 import { RunOutput } from '../../src/executors/shell/system-run-output.ts';
 import { until } from '../helpers/dev-node.ts';
@@ -14,8 +14,8 @@ after(() => rmSync(folder, { recursive: true }));
 
 const END = { writtenBytes: 0, changes: [] };
 
-function setup(change: Partial<GrowingRoomOptions> = {}) {
-  const room = new GrowingRoom({ directory: folder, minFreeBytes: 0, ...change });
+function setup(change: Partial<OutputBudgetOptions> = {}) {
+  const room = new OutputBudget({ directory: folder, minFreeBytes: 0, ...change });
   const directory = mkdtempSync(join(folder, 'run-'));
   return { room, directory, files: new OutputFiles(directory, 1_000, room) };
 }

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { silentLog } from '../../src/base/telemetry.ts';
 import type { Task } from '../../src/executors/executor.ts';
-import { isThere, readPrograms } from '../../src/executors/programs/system-programs.ts';
+import { isProgramInstalled, readPrograms } from '../../src/executors/programs/system-programs.ts';
 import { ShellExecutor } from '../../src/executors/shell/shell-executor.ts';
 import type { Json } from '../../src/jobs/job.ts';
 import { findOnPath } from '../helpers/debian-package.ts';
@@ -131,7 +131,7 @@ test('manifests with faults are left out, each with all its faults in the log', 
 
   assert.deepEqual([...programs.keys()], ['elsewhere', 'windows']);
   assert.deepEqual(
-    [...programs.values()].map((program) => isThere(program)),
+    [...programs.values()].map((program) => isProgramInstalled(program)),
     [false, true],
   );
   assert.equal(errors.length, 5, errors.join('\n'));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { SILENT_STOP } from '../../src/executors/endings.ts';
+import { NODE_STALLED_STOP } from '../../src/executors/endings.ts';
 import { ExecutorWorld } from './executor-world.ts';
 
 test('nothing starts beyond the lease, and after a lapse only once the session is confirmed', async () => {
@@ -115,11 +115,11 @@ test('an attempt that its executor has ended since the node stood still is lost,
   world.execute(world.item('e1', { isTriedAgain: true }));
   world.advance(10);
 
-  world.end('e1', SILENT_STOP);
+  world.end('e1', NODE_STALLED_STOP);
 
   assert.deepEqual(
     world.finishes().map(({ outcome, reason }) => [outcome, reason]),
-    [['lost', SILENT_STOP.reason]],
+    [['lost', NODE_STALLED_STOP.reason]],
   );
 });
 

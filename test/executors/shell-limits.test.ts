@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import test, { describe } from 'node:test';
 import type { Ending } from '../../src/executors/executor.ts';
 import type { Json } from '../../src/jobs/job.ts';
-import { STANDARD_RETRY } from '../../src/jobs/retry.ts';
+import { DEFAULT_RETRY } from '../../src/jobs/retry.ts';
 import { LONG, newShell, run, taskOf, textOf } from './running.ts';
 import { line, ShellWorld } from './shell-world.ts';
 
@@ -204,7 +204,7 @@ describe('the end of a job', { concurrency: true }, () => {
     await own.close();
 
     // Each took a tenth of a second, and half of them are for a machine that is slow to kill.
-    assert.ok(readFileSync(file).length <= (2 * STANDARD_RETRY.delayMs) / 100);
+    assert.ok(readFileSync(file).length <= (2 * DEFAULT_RETRY.delayMs) / 100);
   });
 
   test('an attempt that starts anew elsewhere ends while its node stands still, and others go on', async () => {

@@ -5,7 +5,7 @@ import type { Readable } from 'node:stream';
 import { test } from 'node:test';
 import type { Ending } from '../../src/executors/executor.ts';
 import { NodeLease } from '../../src/executors/hosts/node-lease.ts';
-import { GrowingRoom } from '../../src/executors/hosts/system-growing-room.ts';
+import { OutputBudget } from '../../src/executors/hosts/system-growing-room.ts';
 import { childWorkOf } from '../../src/executors/shell/shell-executor.ts';
 import { ShellHost } from '../../src/executors/shell/system-shell-host.ts';
 import { SpawnLauncher } from '../../src/executors/shell/system-spawn-launcher.ts';
@@ -36,7 +36,7 @@ function finishedRun(command: string): Promise<FinishedRun> {
   return new Promise((resolve, reject) => {
     const ended = new Promise<Ending>((resolveEnding) => {
       const host: ShellHost = new ShellHost({
-        room: new GrowingRoom({ directory: '', minFreeBytes: 0 }),
+        room: new OutputBudget({ directory: '', minFreeBytes: 0 }),
         lease: new NodeLease(),
         send: (message) => message.type === 'ended' && resolveEnding(message.ending),
         launcher: {

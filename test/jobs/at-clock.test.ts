@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createIntlZones } from '../../src/jobs/intl-zones.ts';
-import { oddAtWarnings, withStoredSchedule } from '../../src/jobs/timing.ts';
+import { dstAtWarnings, withStoredSchedule } from '../../src/jobs/timing.ts';
 
 const context = { zones: createIntlZones(), defaultZone: 'Asia/Tokyo' };
 
@@ -40,7 +40,7 @@ test('every other schedule stays as it is written', () => {
 });
 
 test('a time that the clock skips or shows twice brings a warning, and one with an offset none', () => {
-  const warn = (schedule: string) => oddAtWarnings({ schedule, timezone: 'Europe/Berlin' }, context).join();
+  const warn = (schedule: string) => dstAtWarnings({ schedule, timezone: 'Europe/Berlin' }, context).join();
 
   assert.match(warn('@at 2030-03-31 02:30'), /skips 2030-03-31 02:30: 2030-03-31T03:00:00\+02:00 counts/);
   assert.match(warn('@at 2030-10-27T02:30'), /twice: the first time, 2030-10-27T02:30:00\+02:00/);

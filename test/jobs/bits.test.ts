@@ -3,11 +3,11 @@ import { test } from 'node:test';
 import {
   bitsBelow,
   countBits,
-  countOfSixty,
+  countBits60,
   nextBit,
-  nextOfSixty,
+  nextBit60,
   previousBit,
-  previousOfSixty,
+  previousBit60,
 } from '../../src/jobs/bits.ts';
 import { fc } from '../helpers/seed.ts';
 
@@ -35,9 +35,9 @@ test('sets of sixty answer as a sorted list would', () => {
       const low = bitsOf(numbers.filter((number) => number < 30));
       const high = bitsOf(numbers.filter((number) => number >= 30).map((number) => number - 30));
 
-      assert.equal(nextOfSixty({ low, high }, at), nextOf(numbers, at));
-      assert.equal(previousOfSixty({ low, high }, at), Math.max(-1, ...numbers.filter((number) => number <= at)));
-      assert.equal(countOfSixty({ low, high }, at), numbers.filter((number) => number < at).length);
+      assert.equal(nextBit60({ low, high }, at), nextOf(numbers, at));
+      assert.equal(previousBit60({ low, high }, at), Math.max(-1, ...numbers.filter((number) => number <= at)));
+      assert.equal(countBits60({ low, high }, at), numbers.filter((number) => number < at).length);
     }),
     { numRuns: 1_000 },
   );

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Caller, callerText } from '../../src/jobs/caller.ts';
+import { type Caller, formatCaller } from '../../src/jobs/caller.ts';
 
 const CASES: readonly (readonly [text: string, caller: Caller])[] = [
   ['ann@laptop (10.0.0.7)', { door: 'http', hasToken: true, name: 'ann@laptop', address: '10.0.0.7' }],
@@ -16,5 +16,5 @@ const CASES: readonly (readonly [text: string, caller: Caller])[] = [
 ];
 
 test('a caller is shown by name and place, as far as they are known', () => {
-  for (const [text, caller] of CASES) assert.equal(callerText(caller), text);
+  for (const [text, caller] of CASES) assert.equal(formatCaller(caller), text);
 });

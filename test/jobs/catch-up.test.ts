@@ -5,7 +5,7 @@ import { readCalendar } from '../../src/jobs/calendar.ts';
 import { type FireSource, nextDue, type PlannedFire, planFires } from '../../src/jobs/catch-up.ts';
 import { closedAt, movedDays } from '../../src/jobs/closures.ts';
 import { createIntlZones } from '../../src/jobs/intl-zones.ts';
-import { fittingDays } from '../../src/jobs/month-days.ts';
+import { matchingDays } from '../../src/jobs/month-days.ts';
 import { countInstants, nextInstant } from '../../src/jobs/next.ts';
 import { parseSchedule } from '../../src/jobs/schedule.ts';
 import { UTC } from '../../src/jobs/zone.ts';
@@ -354,7 +354,7 @@ test('a search for the next time gives up after few looks if all times are close
         const { schedule, ...job } = source(text, { closures: { calendars, zone: UTC } });
         assert(schedule.type === 'cron');
         const [line] = schedule.lines;
-        const moved = direction && movedDays((year, month) => fittingDays(line, year, month), calendars, direction);
+        const moved = direction && movedDays((year, month) => matchingDays(line, year, month), calendars, direction);
         const lines = [moved === null ? line : { ...line, days: moved }] as const;
 
         const nextMs = nextDue({ ...job, schedule: { ...schedule, lines } });

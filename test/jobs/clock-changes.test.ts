@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createIntlZones } from '../../src/jobs/intl-zones.ts';
 import {
-  type ClockRule,
   countInstants,
+  type DstRule,
   nextInstant,
   previousInstant,
   type ScheduleContext,
@@ -63,7 +63,7 @@ test('each rule for changes of the clock names the instants that the clock on th
   console.log(`${chosen.length} changes`);
 });
 
-const RULES: readonly ClockRule[] = (['skip', 'next'] as const).flatMap((missing) =>
+const RULES: readonly DstRule[] = (['skip', 'next'] as const).flatMap((missing) =>
   (['twice', 'once'] as const).map((repeated) => ({ missing, repeated })),
 );
 

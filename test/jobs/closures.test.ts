@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Fault } from '../../src/base/errors.ts';
+import type { ValidationError } from '../../src/base/errors.ts';
 import { randomInteger } from '../../src/base/random.ts';
 import { readCalendar } from '../../src/jobs/calendar.ts';
 import { dateOf, dayNumberOf } from '../../src/jobs/civil-date.ts';
@@ -66,7 +66,7 @@ test('what is no closure is a fault that says what is', () => {
     '2000-01-01..2026-01-01',
   ];
   for (const text of texts) {
-    const faults: Fault[] = [];
+    const faults: ValidationError[] = [];
 
     readCalendar(['sat', text], faults);
 
@@ -178,7 +178,7 @@ test('a closure that is nearly right is refused with its reason', () => {
     ['sat,someday', /^is not a day or a time range$/],
   ] as const;
   for (const [text, reason] of cases) {
-    const faults: Fault[] = [];
+    const faults: ValidationError[] = [];
 
     readCalendar([text], faults);
 
@@ -188,7 +188,7 @@ test('a closure that is nearly right is refused with its reason', () => {
 
 test('a calendar whose closures name too many days together is a fault, since no server does anything else while it reads them', () => {
   const faultsOf = (count: number) => {
-    const faults: Fault[] = [];
+    const faults: ValidationError[] = [];
     readCalendar(Array(count).fill('2026-01-01..2035-12-31'), faults);
     return faults.map(({ field, message }) => `${field} ${message}`);
   };

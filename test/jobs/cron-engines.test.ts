@@ -10,7 +10,7 @@ import { type Random, randomInteger } from '../../src/base/random.ts';
 import { createIntlZones } from '../../src/jobs/intl-zones.ts';
 import { nextInstant } from '../../src/jobs/next.ts';
 import { parseSchedule } from '../../src/jobs/schedule.ts';
-import { stretchAt, stretchEndMs, stretchStartMs, UTC } from '../../src/jobs/zone.ts';
+import { offsetPeriodAt, periodEndMs, periodStartMs, UTC } from '../../src/jobs/zone.ts';
 import { pick, testRandom } from '../helpers/seed.ts';
 import { CHANGING_ZONES } from './changing-zones.ts';
 import { anyLine } from './cron-lines.ts';
@@ -60,7 +60,7 @@ function placeAndTime(source: Random) {
 
 function isNearChange(zone: typeof UTC, startMs: number, nextMs: number | null): boolean {
   if (zone === UTC) return false;
-  const stretch = stretchAt(zone, startMs);
-  const isAfterChange = startMs < stretchStartMs(zone, stretch) + 2 * DAY_MS;
-  return isAfterChange || nextMs === null || nextMs > stretchEndMs(zone, stretch) - 2 * DAY_MS;
+  const stretch = offsetPeriodAt(zone, startMs);
+  const isAfterChange = startMs < periodStartMs(zone, stretch) + 2 * DAY_MS;
+  return isAfterChange || nextMs === null || nextMs > periodEndMs(zone, stretch) - 2 * DAY_MS;
 }

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkCronLine } from '../../src/jobs/cron-parser-check.ts';
-import { parseCronLine } from '../../src/jobs/cron-text.ts';
-import type { CronLine } from '../../src/jobs/month-days.ts';
+import { parseCron } from '../../src/jobs/cron-text.ts';
+import type { Cron } from '../../src/jobs/month-days.ts';
 import { fc, testRandom } from '../helpers/seed.ts';
 import { randomLine } from './cron-lines.ts';
 
 const random = testRandom();
 
-function lineOf(text: string): CronLine {
-  const parsed = parseCronLine(text);
+function lineOf(text: string): Cron {
+  const parsed = parseCron(text);
   assert(parsed.type === 'line', `${text}: ${parsed.type === 'fault' ? parsed.fault.message : ''}`);
   return parsed.line;
 }
@@ -123,7 +123,7 @@ test('what cannot be read is refused with part, value, what is allowed and posit
     [`0 ${'1,'.repeat(600)}1 * * * *`, /has 12\d\d characters/],
   ];
   for (const [text, expected] of table) {
-    const parsed = parseCronLine(text);
+    const parsed = parseCron(text);
 
     assert(parsed.type === 'fault', text);
     assert.equal(parsed.fault.field, 'schedule');
@@ -150,7 +150,7 @@ test('impossible dates are no disagreement, another meaning is', () => {
   assert.equal(checkCronLine(lineOf('0 0 0 30 2 1')), undefined);
 
   const line = lineOf('0 30 4 * * *');
-  const changes: readonly (readonly [Partial<CronLine>, string])[] = [
+  const changes: readonly (readonly [Partial<Cron>, string])[] = [
     [{ hours: 1 << 5 }, 'hour'],
     [{ minutes: { low: 1, high: 0 } }, 'minute'],
     [{ seconds: { low: 2, high: 0 } }, 'second'],
@@ -169,7 +169,7 @@ test('any text is answered', () => {
   const likely = fc.stringMatching(/^([-0-9*?,/~#LWHa-z]{1,6}[ \t]){3,6}[-0-9*?,/LWH#]{0,6}$/);
   fc.assert(
     fc.property(fc.oneof(fc.string({ unit: 'binary', maxLength: 1_200 }), likely), (text) => {
-      const parsed = parseCronLine(text);
+      const parsed = parseCron(text);
       if (parsed.type === 'line') assert.equal(checkCronLine(parsed.line), undefined);
       else assert.equal(parsed.fault.field, 'schedule');
     }),
@@ -182,6 +182,6 @@ test('any text is answered', () => {
     '* '.repeat(512),
     `${'1/'.repeat(500)} * * * *`,
   ]) {
-    assert.equal(parseCronLine(text).type, 'fault');
+    assert.equal(parseCron(text).type, 'fault');
   }
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  oddTimeWarning,
+  dstTimeWarning,
   parseInstant,
   readInstant,
   readInstantIn,
@@ -73,6 +73,6 @@ test('a time that a clock skips, or shows twice, says which moment counts', () =
     ['tomorrow', undefined],
   ] as const;
 
-  for (const [text, warning] of table) assert.equal(oddTimeWarning(text, BERLIN), warning, text);
-  assert.equal(oddTimeWarning('2030-07-01', UTC), undefined);
+  for (const [text, warning] of table) assert.equal(dstTimeWarning(text, BERLIN), warning, text);
+  assert.equal(dstTimeWarning('2030-07-01', UTC), undefined);
 });

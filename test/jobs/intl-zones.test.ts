@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createIntlZones } from '../../src/jobs/intl-zones.ts';
-import { offsetAt, stretchAt, stretchEndMs, stretchStartMs, type ZoneTable } from '../../src/jobs/zone.ts';
+import { offsetAt, offsetPeriodAt, periodEndMs, periodStartMs, type ZoneTable } from '../../src/jobs/zone.ts';
 import { pick, testRandom } from '../helpers/seed.ts';
 
 const random = testRandom();
@@ -18,14 +18,14 @@ test('an instant of change belongs to the stretch after it', () => {
   const table: ZoneTable = { zone: 'Test', transitionsMs: [1_000, 5_000], offsetsMs: [0, 60_000, 0] };
 
   assert.deepEqual(
-    [-1, 0, 999, 1_000, 4_999, 5_000, 9_000].map((at) => stretchAt(table, at)),
+    [-1, 0, 999, 1_000, 4_999, 5_000, 9_000].map((at) => offsetPeriodAt(table, at)),
     [0, 0, 0, 1, 1, 2, 2],
   );
   assert.equal(offsetAt(table, 4_999), 60_000);
-  assert.equal(stretchStartMs(table, 0), Number.NEGATIVE_INFINITY);
-  assert.equal(stretchEndMs(table, 0), 1_000);
-  assert.equal(stretchStartMs(table, 2), 5_000);
-  assert.equal(stretchEndMs(table, 2), Number.POSITIVE_INFINITY);
+  assert.equal(periodStartMs(table, 0), Number.NEGATIVE_INFINITY);
+  assert.equal(periodEndMs(table, 0), 1_000);
+  assert.equal(periodStartMs(table, 2), 5_000);
+  assert.equal(periodEndMs(table, 2), Number.POSITIVE_INFINITY);
 });
 
 test('changes are found to the second', () => {

@@ -4,7 +4,7 @@ import { createIntlZones } from '../../src/jobs/intl-zones.ts';
 import { fullJob, type Job } from '../../src/jobs/job.ts';
 import { checkJob, type JobCheckContext } from '../../src/jobs/job-check.ts';
 import { INPUT_BYTES_MAX } from '../../src/jobs/options/function-options.ts';
-import { STANDARD_RETRY } from '../../src/jobs/retry.ts';
+import { DEFAULT_RETRY } from '../../src/jobs/retry.ts';
 import { zoneOf } from '../../src/jobs/timing.ts';
 
 const context: JobCheckContext = {
@@ -207,7 +207,7 @@ test('a job keeps processors that cannot work, with a warning', () => {
 });
 
 test('a lost attempt is tried again though the retry policy names only a delay', () => {
-  const retry = { ...STANDARD_RETRY, delayMs: 300_000 };
+  const retry = { ...DEFAULT_RETRY, delayMs: 300_000 };
 
   assert.deepEqual(faultyFields({ retries: 3, onLost: 'retry', retry }), []);
   assert.equal(faultyFields({ retries: 3, onLost: 'retry', retry: { ...retry, on: ['failed'] } }).length, 1);

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Fault } from '../../src/base/errors.ts';
+import type { ValidationError } from '../../src/base/errors.ts';
 import type { Json } from '../../src/jobs/job.ts';
 import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
-import { type RetryPolicy, STANDARD_RETRY } from '../../src/jobs/retry.ts';
+import { DEFAULT_RETRY, type RetryPolicy } from '../../src/jobs/retry.ts';
 
 function retry(changes: Partial<RetryPolicy>): RetryPolicy {
-  return { ...STANDARD_RETRY, ...changes };
+  return { ...DEFAULT_RETRY, ...changes };
 }
 
 const CASES: readonly (readonly [string, Json, unknown])[] = [
@@ -76,7 +76,7 @@ const CASES: readonly (readonly [string, Json, unknown])[] = [
 for (const [name, value, expected] of CASES) {
   test(`${name} ${JSON.stringify(value)} is read as ${JSON.stringify(expected) ?? 'its default'}`, () => {
     const field = DOCUMENT_FIELDS.find(({ json }) => json === name);
-    const faults: Fault[] = [];
+    const faults: ValidationError[] = [];
 
     const read = field?.kind.read(value, name, faults);
 

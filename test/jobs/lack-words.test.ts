@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { lackWords, missWords } from '../../src/jobs/lack-words.ts';
+import { describeMiss, describeNodeShortage } from '../../src/jobs/lack-words.ts';
 
 const nodes = [
   { isServer: false, tags: { role: 'web', zone: 'eu' } },
@@ -17,8 +17,8 @@ for (const [tags, expected] of [
   test(`a time that no node could run for ${JSON.stringify(tags)} names ${expected}`, () => {
     const lacking = { lack: NONE, tags, nodes };
 
-    assert.equal(missWords('no-target', lacking), `no node matched ${expected}`);
-    assert.equal(lackWords(lacking), `: no node matched ${expected}`);
+    assert.equal(describeMiss('no-target', lacking), `no node matched ${expected}`);
+    assert.equal(describeNodeShortage(lacking), `: no node matched ${expected}`);
   });
 }
 
@@ -26,15 +26,15 @@ test('all tags are named where this server does not know the nodes yet, and none
   const tags = { role: 'db', zone: 'eu' };
 
   assert.equal(
-    missWords('no-target', { lack: NONE, tags, nodes: null }),
+    describeMiss('no-target', { lack: NONE, tags, nodes: null }),
     'no node matched the tags role=db and zone=eu',
   );
-  assert.equal(missWords('no-target', { lack: NONE, tags: null, nodes }), 'no node with slots was there');
+  assert.equal(describeMiss('no-target', { lack: NONE, tags: null, nodes }), 'no node with slots was there');
 });
 
 test('a time that only nodes without the executor of the job could run says so', () => {
   const lacking = { lack: { matching: 2, full: 0, drained: 0, incapable: 2 }, tags: null, nodes };
 
-  assert.equal(missWords('no-target', lacking), 'no node that was there had the executor of the job');
-  assert.equal(lackWords(lacking), ': no node that was there had the executor of the job');
+  assert.equal(describeMiss('no-target', lacking), 'no node that was there had the executor of the job');
+  assert.equal(describeNodeShortage(lacking), ': no node that was there had the executor of the job');
 });

@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { afterText, parentsFirst } from '../../src/jobs/parents-first.ts';
+import { describeDependencies, sortParentsFirst } from '../../src/jobs/parents-first.ts';
 
 test('the parents of a job are shown with the ends that it waits for', () => {
   const after = ['extract failed', 'load failed'];
 
-  assert.equal(afterText({ after, after_any: true }), 'after extract failed or load failed');
-  assert.equal(afterText({ after }), 'after extract failed and load failed');
-  assert.equal(afterText({ parent_job: 'extract' }), 'after extract');
-  assert.equal(afterText({ schedule: '@daily' }), '');
+  assert.equal(describeDependencies({ after, after_any: true }), 'after extract failed or load failed');
+  assert.equal(describeDependencies({ after }), 'after extract failed and load failed');
+  assert.equal(describeDependencies({ parent_job: 'extract' }), 'after extract');
+  assert.equal(describeDependencies({ schedule: '@daily' }), '');
 });
 
 const orderOf = (...documents: readonly Readonly<Record<string, unknown>>[]) =>
-  parentsFirst(documents)
+  sortParentsFirst(documents)
     .map(({ name }) => name)
     .join(' ');
 

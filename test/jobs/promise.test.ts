@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Fault } from '../../src/base/errors.ts';
+import type { ValidationError } from '../../src/base/errors.ts';
 import type { Json } from '../../src/jobs/field-kinds.ts';
 import { fullJob } from '../../src/jobs/job.ts';
-import { checkPromises, promiseWarnings } from '../../src/jobs/job-check.ts';
+import { checkDeadlines, deadlineWarnings } from '../../src/jobs/job-check.ts';
 import { notify } from '../../src/jobs/notify.ts';
 import { succeedBy } from '../../src/jobs/promise.ts';
 
 function faultsOf(kind: typeof succeedBy | typeof notify, value: Json): string[] {
-  const faults: Fault[] = [];
+  const faults: ValidationError[] = [];
   kind.read(value, 'field', faults);
   return faults.map(({ field, message }) => `${field} ${message}`);
 }
@@ -78,15 +78,15 @@ test('a promise or a notice that cannot come to anything is said when the job is
   const job = (changes: object) => fullJob({ name: 'job', ...changes });
 
   assert.deepEqual(
-    checkPromises(job({ parentJob: 'other', mustSucceedBy: '06:30' })).map(({ field }) => field),
+    checkDeadlines(job({ parentJob: 'other', mustSucceedBy: '06:30' })).map(({ field }) => field),
     ['must_succeed_by'],
   );
-  assert.deepEqual(checkPromises(job({ parentJob: 'other', mustSucceedBy: 1_000 })), []);
-  assert.deepEqual(promiseWarnings(job({ mustStartWithinMs: 1 }), { type: 'manual' }), [
+  assert.deepEqual(checkDeadlines(job({ parentJob: 'other', mustSucceedBy: 1_000 })), []);
+  assert.deepEqual(deadlineWarnings(job({ mustStartWithinMs: 1 }), { type: 'manual' }), [
     'must_start_within without effect: manual runs have no scheduled time',
   ]);
-  assert.deepEqual(promiseWarnings(job({ notify: { on: ['failed'] } }), null), [
+  assert.deepEqual(deadlineWarnings(job({ notify: { on: ['failed'] } }), null), [
     'notify has no recipient: set owner_email, or notify.to',
   ]);
-  assert.deepEqual(promiseWarnings(job({ notify: { after: 3 } }), null), []);
+  assert.deepEqual(deadlineWarnings(job({ notify: { after: 3 } }), null), []);
 });

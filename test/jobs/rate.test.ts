@@ -1,6 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { freeAtMs, hasRoom, parseRate, type Rate, type Started, withStarts, writeRate } from '../../src/jobs/rate.ts';
+import {
+  freeAtMs,
+  parseRate,
+  type Rate,
+  rateAllows,
+  type StartCounts,
+  withStarts,
+  writeRate,
+} from '../../src/jobs/rate.ts';
 import { fc } from '../helpers/seed.ts';
 
 test('rates are read as people write them, and written so', () => {
@@ -21,7 +29,7 @@ test('no stretch of its time has more than a rate allows, and a start that has t
       fc.constantFrom(1_000, 60_000),
       fc.array(fc.tuple(fc.integer({ min: 0, max: 20_000 }), fc.integer({ min: 1, max: 3 })), { maxLength: 80 }),
       (count, perMs, steps) => {
-        let limit: { readonly rate: Rate; readonly started?: Started } = { rate: { count, perMs } };
+        let limit: { readonly rate: Rate; readonly started?: StartCounts } = { rate: { count, perMs } };
         const taken: (readonly [number, number])[] = [];
         let nowMs = 1_795_608_000_123;
         for (const [waitMs, wanted] of steps) {
@@ -30,8 +38,8 @@ test('no stretch of its time has more than a rate allows, and a start that has t
           assert.equal(atMs === Number.POSITIVE_INFINITY, wanted > count);
           if (wanted > count) continue;
           assert.ok(atMs <= nowMs + 1.1 * perMs);
-          assert.equal(hasRoom(limit, wanted, Math.max(atMs, nowMs)), true);
-          if (!hasRoom(limit, wanted, nowMs)) continue;
+          assert.equal(rateAllows(limit, wanted, Math.max(atMs, nowMs)), true);
+          if (!rateAllows(limit, wanted, nowMs)) continue;
           limit = withStarts(limit, wanted, nowMs);
           taken.push([nowMs, wanted]);
           const lately = taken

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decideRetry, type RetryPolicy, readSaidRetry, retryDelayMs, STANDARD_RETRY } from '../../src/jobs/retry.ts';
+import { DEFAULT_RETRY, decideRetry, type RetryPolicy, readRetryHint, retryDelayMs } from '../../src/jobs/retry.ts';
 
 const SECOND_MS = 1_000;
 
@@ -12,7 +12,7 @@ test('the delay grows by its factor up to its greatest', () => {
     [{ delayMs: 0 }, [0, 0, 0, 0, 0, 0, 0, 0]],
   ] as const) {
     const delays = [1, 2, 3, 4, 5, 6, 7, 1_000].map((attempt) =>
-      retryDelayMs({ ...STANDARD_RETRY, ...policy }, attempt),
+      retryDelayMs({ ...DEFAULT_RETRY, ...policy }, attempt),
     );
 
     assert.deepEqual(
@@ -25,7 +25,7 @@ test('the delay grows by its factor up to its greatest', () => {
 test('what follows an attempt depends on its outcome, its number and the job', () => {
   const none = { type: 'none' };
   const again = (delayMs: number, node: RetryPolicy['node']) => ({ type: 'retry', delayMs, node });
-  const policy = (changes: Partial<RetryPolicy>): RetryPolicy => ({ ...STANDARD_RETRY, ...changes });
+  const policy = (changes: Partial<RetryPolicy>): RetryPolicy => ({ ...DEFAULT_RETRY, ...changes });
   const table = [
     ['succeeded', 1, 3, 'retry', null, none],
     ['cancelled', 1, 3, 'retry', null, none],
@@ -65,7 +65,7 @@ test('work can say that no other attempt helps, or that the next one is of no us
 });
 
 test('what work says of further attempts is no, or a duration of at most a day', () => {
-  const said = [false, 'no', '5m', '90s', '3 days', 'soon', '-5m', 300, undefined, null].map(readSaidRetry);
+  const said = [false, 'no', '5m', '90s', '3 days', 'soon', '-5m', 300, undefined, null].map(readRetryHint);
 
   assert.deepEqual(said, [null, null, 300_000, 90_000, 86_400_000, ...Array(5).fill(undefined)]);
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fullJob } from '../../src/jobs/job.ts';
-import { withRunChange } from '../../src/jobs/run.ts';
+import { withRunOverrides } from '../../src/jobs/run.ts';
 
 const JOB = fullJob({
   name: 'a',
@@ -14,16 +14,16 @@ const JOB = fullJob({
 test('a run has what it was given, its variables behind those of the job, and all else from the job', () => {
   const change = { executor: 'shell', executorConfig: { command: 'uptime', env: 'B=2' } };
 
-  const { executorConfig } = withRunChange(JOB, change);
+  const { executorConfig } = withRunOverrides(JOB, change);
 
   assert.deepEqual(executorConfig, { command: 'uptime', cwd: '/tmp', env: 'A=1,B=2' });
-  assert.deepEqual(withRunChange(JOB, { tags: { role: 'db' } }), { ...JOB, tags: { role: 'db' } });
+  assert.deepEqual(withRunOverrides(JOB, { tags: { role: 'db' } }), { ...JOB, tags: { role: 'db' } });
 });
 
 test('variables of a run count before those of its job, and may hold commas', () => {
   const change = { executor: 'shell', executorConfig: { env: '{"A":"x,y"}' } };
 
-  const { env, executorConfig } = withRunChange({ ...JOB, env: { A: '2', B: '3' } }, change);
+  const { env, executorConfig } = withRunOverrides({ ...JOB, env: { A: '2', B: '3' } }, change);
 
   assert.deepEqual([env, executorConfig?.['env']], [null, '{"A":"x,y","B":"3"}']);
 });
@@ -31,7 +31,7 @@ test('variables of a run count before those of its job, and may hold commas', ()
 test('a run whose job has another executor by now has the options that it was given alone', () => {
   const change = { executor: 'function', executorConfig: { input: 7 } };
 
-  const { executor, executorConfig } = withRunChange(JOB, change);
+  const { executor, executorConfig } = withRunOverrides(JOB, change);
 
   assert.deepEqual([executor, executorConfig], ['function', { input: 7 }]);
 });

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseSchedule } from '../../src/jobs/schedule.ts';
-import { scheduleDoubts } from '../../src/jobs/schedule-doubts.ts';
+import { scheduleWarnings } from '../../src/jobs/schedule-doubts.ts';
 
 function doubtsOf(text: string): readonly string[] {
   const parsed = parseSchedule(text);
   assert(parsed.type === 'schedule', text);
-  return scheduleDoubts(text, parsed.schedule);
+  return scheduleWarnings(text, parsed.schedule);
 }
 
 for (const [text, ...expected] of [

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fullJob, type Job } from '../../src/jobs/job.ts';
-import { shellDoubts } from '../../src/jobs/options/shell-doubts.ts';
+import { shellWarnings } from '../../src/jobs/options/shell-doubts.ts';
 
 function doubtsOf(executorConfig: Job['executorConfig'], env: Job['env'] = null): readonly string[] {
-  return shellDoubts(fullJob({ name: 'a', executor: 'shell', executorConfig, env }));
+  return shellWarnings(fullJob({ name: 'a', executor: 'shell', executorConfig, env }));
 }
 
 test('a variable in env is not replaced, and the put says so', () => {

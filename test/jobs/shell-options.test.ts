@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fullJob, type Json } from '../../src/jobs/job.ts';
 import { configWithLimits } from '../../src/jobs/options/job-limits.ts';
-import { shellDoubts } from '../../src/jobs/options/shell-doubts.ts';
+import { shellWarnings } from '../../src/jobs/options/shell-doubts.ts';
 import { checkShellFields } from '../../src/jobs/options/shell-fields.ts';
 import { readShellOptions } from '../../src/jobs/options/shell-options.ts';
-import { leftRunning, unseenFailure } from '../../src/jobs/shell-tokens.ts';
+import { findBackgroundCommand, findMaskedPipeFailure } from '../../src/jobs/shell-tokens.ts';
 
 function warningsOf(config: Readonly<Record<string, Json>>): string {
   const read = readShellOptions({ shell: 'true', ...config });
@@ -24,7 +24,7 @@ test('a pipe whose first part may fail unseen is found', () => {
     ['a |& b', 'a'],
     ['case $x in a|b) c | d;; esac', 'c'],
   ] as const) {
-    assert.equal(unseenFailure(line), part, line);
+    assert.equal(findMaskedPipeFailure(line), part, line);
   }
 });
 
@@ -41,7 +41,7 @@ test('lines without such a pipe are left in peace', () => {
     'cat <<EOF | mail root\na | b\nEOF\n',
     "cat <<'END'\n| a | b |\nEND\ntrue",
   ]) {
-    assert.equal(unseenFailure(line), undefined, line);
+    assert.equal(findMaskedPipeFailure(line), undefined, line);
   }
 });
 
@@ -53,7 +53,7 @@ test('a command that outlives its run is found', () => {
     ['curl http://host/?a=1&b=2', 'curl http://host/?a=1'],
     ['wait; tail -f x &', 'tail -f x'],
   ] as const) {
-    assert.equal(leftRunning(line), part, line);
+    assert.equal(findBackgroundCommand(line), part, line);
   }
   for (const line of [
     'a && b || c',
@@ -66,21 +66,21 @@ test('a command that outlives its run is found', () => {
     'for host in a b; do backup $host & done\nwait $!',
     'echo $((6 & 3))',
   ]) {
-    assert.equal(leftRunning(line), undefined, line);
+    assert.equal(findBackgroundCommand(line), undefined, line);
   }
 });
 
 test('a put warns of a command that outlives its run, unless the job says that it ends', () => {
   const job = { ...JOB, executorConfig: { command: 'cloud-proxy & ./migrate', shell: 'true' } };
 
-  assert.match(shellDoubts(job).join(), /^the run ends without waiting for "cloud-proxy"/);
-  assert.deepEqual(shellDoubts({ ...job, background: 'end' }), []);
-  assert.deepEqual(shellDoubts({ ...job, background: 'wait' }), []);
-  assert.deepEqual(shellDoubts({ ...job, executorConfig: { ...job.executorConfig, shell: 'false' } }), []);
+  assert.match(shellWarnings(job).join(), /^the run ends without waiting for "cloud-proxy"/);
+  assert.deepEqual(shellWarnings({ ...job, background: 'end' }), []);
+  assert.deepEqual(shellWarnings({ ...job, background: 'wait' }), []);
+  assert.deepEqual(shellWarnings({ ...job, executorConfig: { ...job.executorConfig, shell: 'false' } }), []);
 });
 
 test('a long script is not searched for pipes, which could take minutes', () => {
-  assert.equal(unseenFailure(`false | cat\n${'cat <<a\n'.repeat(1_000)}`), undefined);
+  assert.equal(findMaskedPipeFailure(`false | cat\n${'cat <<a\n'.repeat(1_000)}`), undefined);
 });
 
 test('a put warns of a pipe that may fail unseen, and names the field that makes it count', () => {

@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { createIntlZones } from '../../src/jobs/intl-zones.ts';
 import { openZones } from '../../src/jobs/system-zones.ts';
 import { isNewerData, offsetAt, type ZoneTable } from '../../src/jobs/zone.ts';
-import { oldZoneWarning, zoneMistake } from '../../src/jobs/zone-names.ts';
+import { legacyZoneWarning, zoneError } from '../../src/jobs/zone-names.ts';
 import { tzifFile } from './tzif-file.ts';
 
 const HOUR = 3_600;
@@ -33,7 +33,7 @@ test('zones are those of the system where its data are newer than those of Node'
   assert.deepEqual([zones.version, zones.source], ['2999a', directory]);
   assert.equal(offsetAt(zones.table('america/vancouver') as ZoneTable, NOW_MS), -7 * HOUR * 1_000);
   assert.equal(offsetAt(zones.table('AMERICA/newtown') as ZoneTable, NOW_MS), -5 * HOUR * 1_000);
-  assert.equal(zoneMistake(zones, 'America/Newtwn'), 'is not a known time zone: did you mean America/Newtown?');
+  assert.equal(zoneError(zones, 'America/Newtwn'), 'is not a known time zone: did you mean America/Newtown?');
   assert.equal(zones.table('Mars/Olympus'), undefined);
 });
 
@@ -41,14 +41,14 @@ test('a file of the system that names no place is not suggested for a mistyped z
   const directory = await makeData(context, '2999a');
   await writeFile(join(directory, 'Factory'), tzifFile([[0, 0]], 'UTC0'));
 
-  assert.equal(zoneMistake(openZones(directory), 'Factori'), 'is not a known time zone');
+  assert.equal(zoneError(openZones(directory), 'Factori'), 'is not a known time zone');
 });
 
 test('a zone has one table by all of its names, and that of Node where the system has none', async (context) => {
   const zones = openZones(await makeData(context, '2999a', '+VERSION'));
 
   assert.equal(zones.table('Asia/Calcutta'), zones.table('Asia/Kolkata'));
-  assert.equal(oldZoneWarning(zones, 'IST'), 'the zone IST is read as Asia/Kolkata: write that');
+  assert.equal(legacyZoneWarning(zones, 'IST'), 'the zone IST is read as Asia/Kolkata: write that');
   for (const name of ['Asia/Tokyo', 'Europe/Berlin', 'UTC'])
     assert.deepEqual(zones.table(name), createIntlZones().table(name), name);
 });

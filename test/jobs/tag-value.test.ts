@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { meetsTag, tagValueFault } from '../../src/jobs/placement.ts';
+import { matchesSelector, validateSelector } from '../../src/jobs/placement.ts';
 
 test('a job asks for a value of a tag, for one of several, or for none of them', () => {
   const table: readonly (readonly [wanted: string, matching: readonly string[], others: readonly string[]])[] = [
@@ -12,29 +12,30 @@ test('a job asks for a value of a tag, for one of several, or for none of them',
   ];
 
   for (const [wanted, matching, others] of table) {
-    for (const value of matching) assert.equal(meetsTag(value, wanted), true, `${value} for ${wanted}`);
-    for (const value of others) assert.equal(meetsTag(value, wanted), false, `${value} for ${wanted}`);
+    for (const value of matching) assert.equal(matchesSelector(value, wanted), true, `${value} for ${wanted}`);
+    for (const value of others) assert.equal(matchesSelector(value, wanted), false, `${value} for ${wanted}`);
   }
 });
 
 test('a node without the tag has none of its values', () => {
-  assert.equal(meetsTag(undefined, 'web'), false);
-  assert.equal(meetsTag(undefined, 'web|db'), false);
-  assert.equal(meetsTag(undefined, '!web'), true);
+  assert.equal(matchesSelector(undefined, 'web'), false);
+  assert.equal(matchesSelector(undefined, 'web|db'), false);
+  assert.equal(matchesSelector(undefined, '!web'), true);
 });
 
 test('a node whose value is the whole text matches, whatever stands in it', () => {
   for (const value of ['web|db', '!web', 'web||db', '!']) {
-    assert.equal(meetsTag(value, value), true);
-    assert.equal(meetsTag(value, value, false), true);
+    assert.equal(matchesSelector(value, value), true);
+    assert.equal(matchesSelector(value, value, false), true);
   }
-  assert.equal(meetsTag('web', 'web|db', false), false);
+  assert.equal(matchesSelector('web', 'web|db', false), false);
 });
 
 test('a value that can mean nothing is a fault that names the tag and says what is allowed', () => {
-  for (const value of ['', 'web', 'web|db', '!web', '!web|db', 'a!b']) assert.equal(tagValueFault('role', value), null);
+  for (const value of ['', 'web', 'web|db', '!web', '!web|db', 'a!b'])
+    assert.equal(validateSelector('role', value), null);
   for (const value of ['!', '|', 'web|', '|web', 'web||db', '!web|', '!!web', 'web|!db', '!web|!db']) {
-    const fault = tagValueFault('role', value);
+    const fault = validateSelector('role', value);
 
     assert.deepEqual([fault?.field, fault?.value], ['tags.role', value], value);
     assert.match(fault?.allowed ?? '', /!<value>/);

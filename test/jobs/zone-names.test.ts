@@ -2,33 +2,35 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createIntlZones } from '../../src/jobs/intl-zones.ts';
 import { WINDOWS_ZONES } from '../../src/jobs/windows-zones.ts';
-import { mistakableZoneWarning, oldZoneWarning, unknownZone, zoneMistake } from '../../src/jobs/zone-names.ts';
+import { legacyZoneWarning, misleadingZoneWarning, unknownZone, zoneError } from '../../src/jobs/zone-names.ts';
 
 const zones = createIntlZones();
 
 test('zones are named as in the IANA data, in any case, its links and old names too', () => {
   const names =
     'UTC utc GMT0 Europe/Berlin europe/berlin US/Eastern GB NZ EST cet MET EST5EDT PST8PDT Etc/GMT+5 Navajo';
-  for (const name of names.split(' ')) assert.equal(zoneMistake(zones, name), undefined, name);
+  for (const name of names.split(' ')) assert.equal(zoneError(zones, name), undefined, name);
 });
 
 test('abbreviations that Node reads as people mean them may be used, with a warning that names the zone', () => {
   const names = 'ACT AET AGT BET CAT CNT CST CTT EAT IET IST JST MIT NET PLT PNT PRT PST VST jst';
   for (const name of names.split(' ')) {
-    assert.equal(zoneMistake(zones, name), undefined, name);
-    assert.match(oldZoneWarning(zones, name) ?? '', new RegExp(`^the zone ${name} is read as \\w+/\\S+: write that$`));
+    assert.equal(zoneError(zones, name), undefined, name);
+    assert.match(
+      legacyZoneWarning(zones, name) ?? '',
+      new RegExp(`^the zone ${name} is read as \\w+/\\S+: write that$`),
+    );
   }
-  assert.equal(oldZoneWarning(zones, 'JST'), 'the zone JST is read as Asia/Tokyo: write that');
+  assert.equal(legacyZoneWarning(zones, 'JST'), 'the zone JST is read as Asia/Tokyo: write that');
 });
 
 test('abbreviations that Node reads as another zone than is meant are refused, each with a name to write', () => {
   for (const name of 'ART AST BST ECT NST SST'.split(' ')) {
-    const [, meant = ''] =
-      /^is not a known time zone: did you mean (\S+)\?$/.exec(zoneMistake(zones, name) ?? '') ?? [];
+    const [, meant = ''] = /^is not a known time zone: did you mean (\S+)\?$/.exec(zoneError(zones, name) ?? '') ?? [];
 
     assert.match(meant, /\//, name);
-    assert.equal(zoneMistake(zones, meant), undefined, meant);
-    assert.equal(zoneMistake(zones, name.toLowerCase()), zoneMistake(zones, name));
+    assert.equal(zoneError(zones, meant), undefined, meant);
+    assert.equal(zoneError(zones, name.toLowerCase()), zoneError(zones, name));
   }
 });
 
@@ -59,7 +61,7 @@ test('what is no zone brings the name that was probably meant', () => {
   ];
   for (const [name, meant] of table) {
     const question = meant === null ? '' : `: did you mean ${meant}?`;
-    assert.equal(zoneMistake(zones, name), `is not a known time zone${question}`, name.slice(0, 20));
+    assert.equal(zoneError(zones, name), `is not a known time zone${question}`, name.slice(0, 20));
   }
 });
 
@@ -82,7 +84,7 @@ const NAMES =
   'w. mongolia, west asia, west bank, west pacific, yakutsk, yukon';
 
 test('names of Windows bring the zone that they stand for', () => {
-  const meant = (name: string) => /did you mean (\S+)\?$/.exec(zoneMistake(zones, name) ?? '')?.[1];
+  const meant = (name: string) => /did you mean (\S+)\?$/.exec(zoneError(zones, name) ?? '')?.[1];
 
   assert.equal(meant('W. Europe Standard Time'), 'Europe/Berlin');
   assert.equal(meant('eastern daylight time'), 'America/New_York');
@@ -90,18 +92,18 @@ test('names of Windows bring the zone that they stand for', () => {
   assert.equal(meant('Russia Time Zone 3'), 'Europe/Samara');
   assert.equal(meant('UTC-11'), 'Etc/GMT+11');
   assert.deepEqual([...WINDOWS_ZONES.keys()], NAMES.split(', '));
-  for (const zone of WINDOWS_ZONES.values()) assert.equal(zoneMistake(zones, zone), undefined, zone);
+  for (const zone of WINDOWS_ZONES.values()) assert.equal(zoneError(zones, zone), undefined, zone);
 });
 
 test('a stored zone that is refused today keeps its meaning, and the warning says which', () => {
   const rest = 'refused in new jobs: write';
 
   assert.equal(
-    oldZoneWarning(zones, 'BST'),
+    legacyZoneWarning(zones, 'BST'),
     `the zone BST is read as Asia/Dhaka, and ${rest} Asia/Dhaka, or Europe/London`,
   );
-  assert.equal(oldZoneWarning(zones, 'Europe/London'), undefined);
-  assert.equal(oldZoneWarning(zones, 'Mars/Olympus'), undefined);
+  assert.equal(legacyZoneWarning(zones, 'Europe/London'), undefined);
+  assert.equal(legacyZoneWarning(zones, 'Mars/Olympus'), undefined);
 });
 
 test('names that are right and often mistaken bring a warning', () => {
@@ -114,5 +116,5 @@ test('names that are right and often mistaken bring a warning', () => {
     ['CET', undefined],
     ['Europe/Berlin', undefined],
   ];
-  for (const [name, warning] of table) assert.equal(mistakableZoneWarning(name), warning, name);
+  for (const [name, warning] of table) assert.equal(misleadingZoneWarning(name), warning, name);
 });

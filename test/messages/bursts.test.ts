@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SystemClock } from '../../src/base/system-clock.ts';
 import { createIntlZones } from '../../src/jobs/intl-zones.ts';
-import { MessageSender } from '../../src/messages/messenger.ts';
-import { openPost } from '../../src/messages/open-post.ts';
+import { NotificationSender } from '../../src/messages/messenger.ts';
+import { buildNotificationConfig } from '../../src/messages/open-post.ts';
 import { NO_MESSAGES, sampleMessage } from './sample-message.ts';
 
 test('a burst of mails arrives whole, over 4 connections', async () => {
   let [under, most, count] = [0, 0, 0];
-  const sender = new MessageSender(openPost({ ...NO_MESSAGES, mailHost: '127.0.0.1' }, null, []), {
+  const sender = new NotificationSender(buildNotificationConfig({ ...NO_MESSAGES, mailHost: '127.0.0.1' }, null, []), {
     nodeName: 's1',
     zones: createIntlZones(),
     clock: new SystemClock({ unref: true }),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Lanes } from '../../src/messages/lanes.ts';
+import { DeliveryLanes } from '../../src/messages/lanes.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
 /** Lets promises go on that are settled. */
@@ -9,7 +9,7 @@ const never = () => new Promise<void>(() => {});
 
 test('a receiver that hangs has 4 messages on their way, and keeps no other receiver waiting', async () => {
   const clock = new VirtualClock(0);
-  const lanes = new Lanes(clock);
+  const lanes = new DeliveryLanes(clock);
   let [begun, aborted] = [0, 0];
   const hang = (signal: AbortSignal) => {
     begun += 1;
@@ -37,7 +37,7 @@ test('a receiver that hangs has 4 messages on their way, and keeps no other rece
 });
 
 test('a message gets the place of one that has arrived, in their order', async () => {
-  const lanes = new Lanes(new VirtualClock(0));
+  const lanes = new DeliveryLanes(new VirtualClock(0));
   const order: number[] = [];
   const finish: (() => void)[] = [];
 
@@ -61,7 +61,7 @@ test('a message gets the place of one that has arrived, in their order', async (
 
 test('a receiver that hangs keeps 50 messages waiting, and the others only for 5 s', async () => {
   const clock = new VirtualClock(0);
-  const lanes = new Lanes(clock);
+  const lanes = new DeliveryLanes(clock);
   const sentAway: number[] = [];
   const send = (number: number) =>
     lanes.run('deaf', never).then((failure) => failure?.isUntried ?? sentAway.push(number));
@@ -83,7 +83,7 @@ test('a receiver that hangs keeps 50 messages waiting, and the others only for 5
 
 test('a message that finds no place at a busy receiver was not tried', async () => {
   const clock = new VirtualClock(0);
-  const lanes = new Lanes(clock);
+  const lanes = new DeliveryLanes(clock);
   const slow = () => new Promise<void>((resolve) => void clock.after(2_000, resolve));
 
   const sent = Promise.all(Array.from({ length: 100 }, () => lanes.run('slow', slow)));
@@ -99,7 +99,7 @@ test('a message that finds no place at a busy receiver was not tried', async () 
 });
 
 test('what a receiver throws is the reason, and nothing else happens', async () => {
-  const lanes = new Lanes(new VirtualClock(0));
+  const lanes = new DeliveryLanes(new VirtualClock(0));
 
   const error = await lanes.run('hook', () => {
     throw new Error('refused');

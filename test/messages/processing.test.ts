@@ -14,8 +14,8 @@ import { type Log, type LogFields, silentLog } from '../../src/base/telemetry.ts
 import type { Clock } from '../../src/base/time.ts';
 import { createIntlZones } from '../../src/jobs/intl-zones.ts';
 import type { OutputDue } from '../../src/messages/message.ts';
-import { openPost } from '../../src/messages/open-post.ts';
-import { Processing } from '../../src/messages/processing.ts';
+import { buildNotificationConfig } from '../../src/messages/open-post.ts';
+import { OutputProcessing } from '../../src/messages/processing.ts';
 import { sendPost } from '../../src/messages/system-post.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { startWebReceiver } from '../helpers/web-receiver.ts';
@@ -55,8 +55,8 @@ function processingWith({
   outputOf = async () => Buffer.from(WHOLE),
   clock = new SystemClock({ unref: true }),
 }: World) {
-  const post = openPost({ ...NO_MESSAGES, webhookSecret: 'a key' }, null, []);
-  return new Processing({
+  const post = buildNotificationConfig({ ...NO_MESSAGES, webhookSecret: 'a key' }, null, []);
+  return new OutputProcessing({
     sender: { post },
     nodeName: 's1',
     zones: createIntlZones(),

@@ -1,33 +1,42 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Fault } from '../../src/base/errors.ts';
+import type { ValidationError } from '../../src/base/errors.ts';
 import type { Json } from '../../src/jobs/field-kinds.ts';
 import type { Happening } from '../../src/jobs/happening.ts';
 import type { Notify } from '../../src/jobs/notify.ts';
-import type { Message } from '../../src/messages/message.ts';
-import { openPost, type PostSettings } from '../../src/messages/open-post.ts';
-import { recipientsOf, wishesOf } from '../../src/messages/rules.ts';
-import { type Readers, type Wish, wishesFor } from '../../src/messages/wishes.ts';
+import type { JobNotification } from '../../src/messages/message.ts';
+import { buildNotificationConfig, type NotificationSettings } from '../../src/messages/open-post.ts';
+import { recipientsOf, storedSubscriptions } from '../../src/messages/rules.ts';
+import { type Audience, matchingSubscriptions, type NotificationSubscription } from '../../src/messages/wishes.ts';
 import { NO_MESSAGES, sampleMessage } from './sample-message.ts';
 
 const HOOK = 'http://127.0.0.1:9/';
-const SETTINGS: PostSettings = { ...NO_MESSAGES, mailHost: '127.0.0.1' };
+const SETTINGS: NotificationSettings = { ...NO_MESSAGES, mailHost: '127.0.0.1' };
 
-function open(file: Json, settings: Partial<PostSettings> = {}) {
-  const faults: Fault[] = [];
-  const post = openPost({ ...SETTINGS, ...settings }, file, faults);
+function open(file: Json, settings: Partial<NotificationSettings> = {}) {
+  const faults: ValidationError[] = [];
+  const post = buildNotificationConfig({ ...SETTINGS, ...settings }, file, faults);
   return { post, faults };
 }
 
-function told(file: Json, happening: Happening, job: Partial<Message['job']> = {}, change: Partial<Message> = {}) {
+function told(
+  file: Json,
+  happening: Happening,
+  job: Partial<JobNotification['job']> = {},
+  change: Partial<JobNotification> = {},
+) {
   const { post, faults } = open(file);
   assert.deepEqual(faults, []);
   return recipientsOf(post, sampleMessage({ happening, ...change }, job));
 }
 
 /** As the state sees it. */
-function readersOf(wishes: readonly Wish[], happening: Happening, job: Message['job']): ReadonlySet<Readers> {
-  return new Set(wishesFor(wishes, { happening }, job).map(({ readers }) => readers));
+function readersOf(
+  wishes: readonly NotificationSubscription[],
+  happening: Happening,
+  job: JobNotification['job'],
+): ReadonlySet<Audience> {
+  return new Set(matchingSubscriptions(wishes, { happening }, job).map(({ readers }) => readers));
 }
 
 const FILE: Json = {
@@ -71,16 +80,16 @@ test('people get a summary in place of what is too much, programs get each messa
 
 test('the leader hears what the rules want: nothing where nobody is told', () => {
   const { job } = sampleMessage();
-  const wishes = wishesOf(open(FILE).post);
+  const wishes = storedSubscriptions(open(FILE).post);
 
   assert.deepEqual([...readersOf(wishes, 'failed', job)], ['people']);
   assert.deepEqual([...readersOf(wishes, 'succeeded', { ...job, ownerEmail: '' })], ['programs']);
   assert.deepEqual([...readersOf(wishes, 'started', job)], []);
-  assert.deepEqual(wishesOf(open(null, { mailHost: '' }).post), []);
+  assert.deepEqual(storedSubscriptions(open(null, { mailHost: '' }).post), []);
 });
 
 test('the leader hears that a job wants its own watchdog to be told of each start and end', () => {
-  const wishes = wishesOf(open({ receivers: { dog: { type: 'healthchecks', url: HOOK } } }).post);
+  const wishes = storedSubscriptions(open({ receivers: { dog: { type: 'healthchecks', url: HOOK } } }).post);
   const { job } = sampleMessage({}, { notify: { to: ['dog', 'eve@example.org'] }, ownerEmail: '' });
 
   assert.deepEqual([...readersOf(wishes, 'succeeded', job)], ['programs']);
@@ -101,7 +110,7 @@ test('a rule takes its words as people write them', () => {
 
 test('the state writes a message for people if the messenger has people to send it to, and only then', () => {
   const files: readonly Json[] = [null, FILE, { rules: [{ on: ['failed'], to: ['owner'] }] }];
-  const jobs: readonly Partial<Message['job']>[] = [
+  const jobs: readonly Partial<JobNotification['job']>[] = [
     {},
     { ownerEmail: 'Ann' },
     ...[{}, { on: ['failed'] }, { on: ['succeeded'], to: ['ops'] }, { to: ['owner', 'dog'] }].flatMap((notify) => [
@@ -116,7 +125,7 @@ test('the state writes a message for people if the messenger has people to send 
         const message = sampleMessage({ happening }, change);
         const toPrograms = recipientsOf(post, { ...message, isForPrograms: true });
         const toPeople = recipientsOf(post, message).filter((name) => !toPrograms.includes(name));
-        const wanted = readersOf(wishesOf(post), happening, message.job);
+        const wanted = readersOf(storedSubscriptions(post), happening, message.job);
 
         const named = JSON.stringify([file, change, happening]);
         assert.deepEqual(

@@ -1,8 +1,8 @@
-import type { Message } from '../../src/messages/message.ts';
-import type { PostSettings } from '../../src/messages/open-post.ts';
+import type { JobNotification } from '../../src/messages/message.ts';
+import type { NotificationSettings } from '../../src/messages/open-post.ts';
 
 /** Of a server that tells nobody anything. */
-export const NO_MESSAGES: PostSettings = {
+export const NO_MESSAGES: NotificationSettings = {
   publicUrl: '',
   webhookSecret: '',
   mailHost: '',
@@ -22,7 +22,10 @@ export const NO_MESSAGES: PostSettings = {
 };
 
 /** `backup` has failed at 03:00 in Berlin. */
-export function sampleMessage(change: Partial<Message> = {}, job: Partial<Message['job']> = {}): Message {
+export function sampleMessage(
+  change: Partial<JobNotification> = {},
+  job: Partial<JobNotification['job']> = {},
+): JobNotification {
   return {
     id: 'm-17',
     happening: 'failed',

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { silentLog } from '../../src/base/telemetry.ts';
 import { encodeFrame } from '../../src/cluster/json-frame.ts';
 import type { Arrival, Channel } from '../../src/cluster/transport.ts';
-import { type Doors, receiveArrivals } from '../../src/node/arrivals.ts';
+import { type NodeSides, routeFrames } from '../../src/node/arrivals.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
 /** Gives what an actor received, and what the log says, of one message from node n1. */
@@ -15,7 +15,7 @@ function arrive(channel: Channel, message: { readonly type: string }) {
   const doors = {
     consensus: { raft: actor, scheduler: actor, comparison: actor, forwards },
     work: { executor: actor, output: actor },
-  } as unknown as Doors;
+  } as unknown as NodeSides;
   let listener = (_arrival: Arrival) => {};
   const transport = {
     onArrival: (own: typeof listener) => {
@@ -24,7 +24,7 @@ function arrive(channel: Channel, message: { readonly type: string }) {
     onUnreachable: () => {},
   };
   const log = { ...silentLog, warn: (_text: string, fields: unknown) => void warnings.push(fields) };
-  receiveArrivals(transport, doors, { log, clock: new VirtualClock(0) });
+  routeFrames(transport, doors, { log, clock: new VirtualClock(0) });
   listener({ channel, from: 'n1', fromBoot: 1, body: encodeFrame(message) });
   return { received, warnings };
 }

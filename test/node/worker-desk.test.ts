@@ -5,19 +5,19 @@ import { seededRandom } from '../../src/base/random.ts';
 import { silentLog } from '../../src/base/telemetry.ts';
 import { decodeFrame } from '../../src/cluster/json-frame.ts';
 import type { ForWorker, FromNode } from '../../src/executors/protocol.ts';
-import type { BetweenDesks, WorkerCall } from '../../src/executors/workers/worker-call.ts';
-import type { BegunRun } from '../../src/node/hosted-worker.ts';
-import { nodeOf, WorkerDesk, type WorkerDeskOptions } from '../../src/node/worker-desk.ts';
+import type { WorkerCall, WorkerRelayMessage } from '../../src/executors/workers/worker-call.ts';
+import type { StartedAttempt } from '../../src/node/hosted-worker.ts';
+import { WorkerRegistry, type WorkerRegistryOptions, workerNodeId } from '../../src/node/worker-desk.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
 test('a server looks after so many workers, and refuses the next one', async () => {
   const begun = () => new Promise<never>(() => {});
-  const desk = new WorkerDesk({
+  const desk = new WorkerRegistry({
     server: 's1',
     transport: null,
     begun,
     rowOf: () => undefined,
-  } as unknown as WorkerDeskOptions);
+  } as unknown as WorkerRegistryOptions);
   const call = { name: 'w', jobs: ['a'], slots: 1, tags: {}, place: null, runs: [], waitMs: 0, isLeaving: false };
   const ask = (worker: number): Promise<unknown> => desk.call({ ...call, worker: String(worker) } satisfies WorkerCall);
   for (let worker = 0; worker < 10_000; worker += 1) void ask(worker);
@@ -26,19 +26,19 @@ test('a server looks after so many workers, and refuses the next one', async () 
 });
 
 /** A server of a cluster whose worker another one looks after, and what it says to the others. */
-async function askedServer(rowOf: WorkerDeskOptions['rowOf'] = () => undefined) {
+async function askedServer(rowOf: WorkerRegistryOptions['rowOf'] = () => undefined) {
   const clock = new VirtualClock();
-  const sent: { readonly to: string; readonly message: BetweenDesks }[] = [];
+  const sent: { readonly to: string; readonly message: WorkerRelayMessage }[] = [];
   const taken: string[] = [];
   const transport = {
     send: (to: string, _channel: string, frame: Uint8Array) =>
-      void sent.push({ to, message: decodeFrame(frame) as BetweenDesks }),
+      void sent.push({ to, message: decodeFrame(frame) as WorkerRelayMessage }),
   };
   const begun = (node: string) => {
     taken.push(node);
     return new Promise<never>(() => {});
   };
-  const desk = new WorkerDesk({ server: 's2', clock, transport, begun, rowOf } as unknown as WorkerDeskOptions);
+  const desk = new WorkerRegistry({ server: 's2', clock, transport, begun, rowOf } as unknown as WorkerRegistryOptions);
   const call = { worker: 'w', name: 'w', jobs: ['a'], slots: 1, tags: {}, runs: [], waitMs: 10_000, isLeaving: false };
   void desk.call({ ...call, place: 's1.5' });
   await turn();
@@ -86,13 +86,13 @@ const CALL = {
 };
 
 /** One of three servers that takes workers over. It has `rows.newest` as soon as it has asked the leader. */
-function takingServer(server: string, open: readonly BegunRun[] = []) {
+function takingServer(server: string, open: readonly StartedAttempt[] = []) {
   const rows: Partial<Record<'here' | 'newest', { via: string; boot: number } | undefined>> = {};
   const asked: string[] = [];
   const ends: string[] = [];
   const stops: unknown[] = [];
   const clock = new VirtualClock();
-  const desk = new WorkerDesk({
+  const desk = new WorkerRegistry({
     ...{ server, clock, downMs: 8_000, random: seededRandom(1), log: silentLog, turns: { schedule: queueMicrotask } },
     servers: () => ['s3', 's1', 's2'],
     transport: { send: (to: string) => void asked.push(to) },
@@ -106,10 +106,11 @@ function takingServer(server: string, open: readonly BegunRun[] = []) {
     },
     rowOf: () => rows.here,
     onStopProcess: (error: unknown) => void stops.push(error),
-  } as unknown as WorkerDeskOptions);
+  } as unknown as WorkerRegistryOptions);
   /** From the leader, which has opened session 9 for the life at this place. */
   const askAbout = (execution: string, place: string) => {
-    const tell = (message: ForWorker['message']) => desk.receive({ type: 'for-worker', worker: nodeOf('w'), message });
+    const tell = (message: ForWorker['message']) =>
+      desk.receive({ type: 'for-worker', worker: workerNodeId('w'), message });
     desk.receive({ type: 'beacon', leader: 's1', term: 1 });
     tell({ type: 'welcome', leader: 's1', boot: bootOf(place), session: 9, echoMs: clock.monotonic() });
     tell({ type: 'reconcile', executions: [{ execution, session: 5 }] });

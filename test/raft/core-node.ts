@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type Random, seededRandom } from '../../src/base/random.ts';
-import { decodeConfiguration, NO_CONFIGURATION, type PlacedConfiguration } from '../../src/raft/configuration.ts';
+import { decodeConfiguration, type IndexedConfiguration, NO_CONFIGURATION } from '../../src/raft/configuration.ts';
 import { limitBytes } from '../../src/raft/log.ts';
 import { chainEntry } from '../../src/raft/log-record.ts';
 import { Raft } from '../../src/raft/raft.ts';
@@ -27,14 +27,14 @@ export class MemoryLog implements StableLog {
   /** Entries below are not in memory. */
   cachedFrom = 0;
   hardState: HardState = { term: 0, vote: null, commit: 0 };
-  baseConfiguration: PlacedConfiguration;
+  baseConfiguration: IndexedConfiguration;
 
   constructor(entries: readonly LogEntry[] = [], baseConfiguration = NO_CONFIGURATION) {
     this.entries = [...entries];
     this.baseConfiguration = baseConfiguration;
   }
 
-  get configurations(): readonly PlacedConfiguration[] {
+  get configurations(): readonly IndexedConfiguration[] {
     const placed = [this.baseConfiguration];
     for (const { kind, data, index } of this.entries) {
       if (kind !== 'configuration') continue;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type Random, randomInteger, seededRandom } from '../../src/base/random.ts';
-import type { PlacedConfiguration } from '../../src/raft/configuration.ts';
+import type { IndexedConfiguration } from '../../src/raft/configuration.ts';
 import type { ConfigurationChange } from '../../src/raft/raft-protocol.ts';
 import type { RaftLimits } from '../../src/raft/state.ts';
 import type { AppendWork, LogPoint, Message, ReadWork, Ready } from '../../src/raft/types.ts';
@@ -12,7 +12,7 @@ interface Snapshot {
   readonly to: string;
   readonly term: number;
   readonly point: LogPoint;
-  readonly configuration: PlacedConfiguration;
+  readonly configuration: IndexedConfiguration;
 }
 
 /** What a shell has begun for its core and not finished: a snapshot that becomes the state, entries that are read. */

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { seededRandom } from '../../src/base/random.ts';
 import { encodeBallot } from '../../src/raft/ballot.ts';
 import { NO_CONFIGURATION } from '../../src/raft/configuration.ts';
-import { decodeNote } from '../../src/raft/log-head.ts';
+import { decodeInstallMarker } from '../../src/raft/log-head.ts';
 import { bootstrapLog, hasLog } from '../../src/raft/log-open.ts';
 import { clusterHash } from '../../src/raft/log-record.ts';
 import { recordKey } from '../../src/raft/stable-entries.ts';
@@ -293,7 +293,7 @@ test('a flipped bit anywhere in the ballot file or in the note is found, and cos
   const note = Buffer.from(disk.storage.get('installing') ?? []);
   for (let at = 0; at < note.length * 8; at += 1) {
     await disk.write([{ type: 'put', key: 'installing', value: flipped(note, at) }]);
-    assert.equal(decodeNote(flipped(note, at)), undefined);
+    assert.equal(decodeInstallMarker(flipped(note, at)), undefined);
   }
   // The state has gone ahead, and nobody knows why.
   const lost = await disk.open({ index: 60, term: 2 });

@@ -11,7 +11,7 @@ import type { LogStore } from '../../src/raft/log-store.ts';
 import type { SnapshotMeta } from '../../src/raft/raft-protocol.ts';
 import type { AppendWork, HardState, LogEntry, LogReset } from '../../src/raft/types.ts';
 import type { Journal, JournalDamage } from '../../src/store/journal.ts';
-import type { RowPlace } from '../../src/store/segment-index.ts';
+import type { RowLocation } from '../../src/store/segment-index.ts';
 import { RECORD_MAGIC } from '../../src/store/segment-record.ts';
 import { SegmentReplay } from '../../src/store/segment-replay.ts';
 import type { Row } from '../../src/store/storage.ts';
@@ -94,7 +94,7 @@ async function openFrom(files: readonly Buffer[], ballotContent: Uint8Array | un
   for (const [position, bytes] of files.entries()) replay.take(position + 1, bytes);
   replay.finish();
   const rows = replay.index.keys('').map((key) => {
-    const { segment, offset, length } = replay.index.get(key) as RowPlace;
+    const { segment, offset, length } = replay.index.get(key) as RowLocation;
     return { key, value: (files[segment - 1] as Buffer).subarray(offset, offset + length) };
   });
   const ballot = new MemoryBallot();

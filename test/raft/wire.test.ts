@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeConfiguration, encodeConfiguration } from '../../src/raft/configuration.ts';
-import { decodeNote, EMPTY_HEAD, encodeHead, encodeNote, readHead } from '../../src/raft/log-head.ts';
+import { decodeInstallMarker, EMPTY_HEAD, encodeHead, encodeInstallMarker, readHead } from '../../src/raft/log-head.ts';
 import { BlockEncoder, clusterHash, decodeBlock, encodeBlock } from '../../src/raft/log-record.ts';
 import type { Message } from '../../src/raft/types.ts';
 import { decodeMessage, decodeTransfer, encodeMessage, encodeTransfer, type Transfer } from '../../src/raft/wire.ts';
@@ -196,9 +196,9 @@ test('a flipped bit never crashes a decoder, and never passes in entries, chunks
       });
       flip(headBytes, at, bit);
       assert.equal(readHead(CLUSTER, headBytes), null);
-      const note = encodeNote({ point, configuration: EMPTY_HEAD.configuration });
+      const note = encodeInstallMarker({ point, configuration: EMPTY_HEAD.configuration });
       flip(note, at, bit);
-      assert.equal(decodeNote(note), undefined);
+      assert.equal(decodeInstallMarker(note), undefined);
     }),
     RUNS,
   );

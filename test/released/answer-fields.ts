@@ -1,10 +1,10 @@
 /** Lists the fields of API responses, so that a removed or renamed field can be detected. */
-import type { OperationRow } from '../../src/api/rows/row.ts';
+import type { OperationDefinition } from '../../src/api/rows/row.ts';
 import type { Schema } from '../../src/base/shape.ts';
 
 /** Field names by owner: the title of a shared schema, or else the operation and the path within its response. */
 export function answerFields(
-  rows: readonly (readonly [string, Pick<OperationRow, 'answer'>])[],
+  rows: readonly (readonly [string, Pick<OperationDefinition, 'answer'>])[],
 ): Readonly<Record<string, readonly string[]>> {
   const fields: Record<string, readonly string[]> = {};
   const visit = (schema: Schema | undefined, path: string): void => {

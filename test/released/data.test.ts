@@ -14,7 +14,7 @@ import { projectRoot } from '../helpers/project-root.ts';
 import { type AdminContent, adminFaults } from './admins.ts';
 import { type Content, differences, readAllFires, readContent } from './content.ts';
 import { type QueueContent, queueFaults } from './queue-content.ts';
-import { type QueueUse, exerciseQueue } from './queue-use.ts';
+import { exerciseQueue, type QueueUse } from './queue-use.ts';
 
 const HOUR_MS = 3_600_000;
 const READY_MS_MAX = 60_000;

@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { JOB_DEFAULTS } from '../../src/jobs/job-fields.ts';
-import { STANDARD_RULE } from '../../src/jobs/next.ts';
-import { STANDARD_RETRY } from '../../src/jobs/retry.ts';
+import { DEFAULT_DST_RULE } from '../../src/jobs/next.ts';
+import { DEFAULT_RETRY } from '../../src/jobs/retry.ts';
 import { DEFAULT_CLUSTER_SETTINGS, DEFAULT_KEEP_AUDIT_MS } from '../../src/scheduler/state/settings.ts';
 import { NEW_STATUS } from '../../src/scheduler/state/status-row.ts';
 import { projectRoot } from '../helpers/project-root.ts';
@@ -20,8 +20,8 @@ for (const commit of ['0bc3d6cc', '9c52d5a6']) {
     const today: Defaults = {
       job: { ...JOB_DEFAULTS },
       status: { ...NEW_STATUS },
-      retry: { ...STANDARD_RETRY },
-      clockRule: { ...STANDARD_RULE },
+      retry: { ...DEFAULT_RETRY },
+      clockRule: { ...DEFAULT_DST_RULE },
       settings,
     };
 

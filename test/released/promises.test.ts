@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { Command } from 'commander';
-import { OPERATION_ROWS } from '../../src/api/operation-table.ts';
+import { OPERATION_ENTRIES } from '../../src/api/operation-table.ts';
 import { problem } from '../../src/api/problem.ts';
 import type { ErrorCode } from '../../src/base/errors.ts';
 import { METRICS } from '../../src/base/metrics.ts';
@@ -46,7 +46,7 @@ for (const commit of ['b34cc85', '0bc3d6cc', '9c52d5a6']) {
 function holdPromises(promises: Promises): void {
   test('each operation is still at its paths and subject, and reads what it read', () => {
     const today = new Map<string, OperationPromise>(
-      OPERATION_ROWS.map(([name, { http, nats, query = {}, fields = {} }]) => [
+      OPERATION_ENTRIES.map(([name, { http, nats, query = {}, fields = {} }]) => [
         name,
         { http, nats, query: Object.keys(query), fields: Object.keys(fields) },
       ]),
@@ -134,7 +134,7 @@ function holdPromises(promises: Promises): void {
   if (answers === undefined || client === undefined) return;
 
   test('each response still has its fields', () => {
-    const today = answerFields(OPERATION_ROWS);
+    const today = answerFields(OPERATION_ENTRIES);
 
     const missing = Object.entries(answers).flatMap(([owner, fields]) =>
       lacking(fields, today[owner] ?? []).map((field) => `${owner}.${field}`),

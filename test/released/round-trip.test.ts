@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { get } from 'node:http';
 import { test } from 'node:test';
-import { perform } from '../../src/api/operations.ts';
+import { dispatchRequest } from '../../src/api/operations.ts';
 import { FakeBackend, fakeContext, jobView, operationOf } from '../api/fake-backend.ts';
 import { serve } from '../cli/cli.ts';
 import { unknownFields } from './a339be8/known-fields.ts';
@@ -27,7 +27,7 @@ test('a job keeps its later fields where they say something, so that no build ta
   backend.stored.set('a', { ...view, job: { ...view.job, graceMs: 60_000 } });
   const call = { query: {}, body: new Uint8Array(0), name: 'a', id: '', caller: '', isCommandLine: true };
 
-  const { body } = await perform(fakeContext(backend), 'nats', operationOf('get'), call);
+  const { body } = await dispatchRequest(fakeContext(backend), 'nats', operationOf('get'), call);
 
   assert.deepEqual(unknownFields(body as Document), ['grace']);
 });

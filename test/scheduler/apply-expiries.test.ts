@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import { LOOKED_AT_MAX } from '../../src/scheduler/state/large-run.ts';
+import { ATTEMPTS_PER_ENTRY_MAX } from '../../src/scheduler/state/large-run.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type { WaitRow } from '../../src/scheduler/state/rows.ts';
-import { toldRun } from '../../src/scheduler/state/told-run.ts';
+import { summarizeRun } from '../../src/scheduler/state/told-run.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS } from './machine.ts';
 
@@ -93,7 +93,7 @@ test('a part that somebody wants by a time is given up then, however busy its no
 test('a run on hundreds of nodes that fails since a retry is given up tells of the attempt before that', () => {
   const machine = new Machine();
   machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
-  const targets = Array.from({ length: LOOKED_AT_MAX + 1 }, (_, ordinal) => machine.node(`n${ordinal}`));
+  const targets = Array.from({ length: ATTEMPTS_PER_ENTRY_MAX + 1 }, (_, ordinal) => machine.node(`n${ordinal}`));
   const uid = machine.put({ schedule: '0 * * * * *', targets: 'all', retries: 1, startWithinMs: HOUR_MS });
   machine.nowMs += MINUTE_MS;
   machine.fire(uid, targets);
@@ -106,6 +106,6 @@ test('a run on hundreds of nodes that fails since a retry is given up tells of t
 
   const row = machine.run(run);
   assert.ok(row !== undefined);
-  const { state, node, exitCode, attempts } = toldRun(machine.state, row);
+  const { state, node, exitCode, attempts } = summarizeRun(machine.state, row);
   assert.deepEqual([state, node, exitCode, attempts], ['partially-failed', 'n40', 7, 1]);
 });

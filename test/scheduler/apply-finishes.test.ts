@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NODE_STOPPED } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
-import { STANDARD_RETRY } from '../../src/jobs/retry.ts';
+import { DEFAULT_RETRY } from '../../src/jobs/retry.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import { checkState } from './invariants.ts';
 import { Machine } from './machine.ts';
@@ -25,10 +25,10 @@ test('an attempt that its node has ended has failed, and is tried again as any o
   for (const [changes, outcome, state] of [
     [{ retries: 3 }, 'failed', 'running'],
     [{}, 'failed', 'failed'],
-    [{ retries: 1, retry: { ...STANDARD_RETRY, on: ['timed-out'] } }, 'failed', 'failed'],
+    [{ retries: 1, retry: { ...DEFAULT_RETRY, on: ['timed-out'] } }, 'failed', 'failed'],
     // As it was while such an attempt was lost.
-    [{ retries: 1, retry: { ...STANDARD_RETRY, on: ['lost'] } }, 'failed', 'running'],
-    [{ retries: 1, retry: { ...STANDARD_RETRY, on: ['timed-out'] }, onLost: 'retry' }, 'failed', 'running'],
+    [{ retries: 1, retry: { ...DEFAULT_RETRY, on: ['lost'] } }, 'failed', 'running'],
+    [{ retries: 1, retry: { ...DEFAULT_RETRY, on: ['timed-out'] }, onLost: 'retry' }, 'failed', 'running'],
   ] as const) {
     const found = stopped(changes);
 

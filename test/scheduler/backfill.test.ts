@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { executionIdOf } from '../../src/jobs/ids.ts';
-import type { RunChange } from '../../src/jobs/run.ts';
+import type { RunOverrides } from '../../src/jobs/run.ts';
 import { priorityOf } from '../../src/scheduler/leader/waiting.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import { checkState } from './invariants.ts';
@@ -39,7 +39,7 @@ function missedTimes() {
   machine.fire(uid);
   assert.deepEqual(machine.ledger(uid).slice(0, 1), ['missed:window-passed 6 12:01:00-12:06:00']);
   const node = machine.node('n1');
-  const fill = (minute: number, change?: RunChange) => {
+  const fill = (minute: number, change?: RunOverrides) => {
     const scheduledAtMs = NOON_MS + minute * MINUTE_MS;
     const given = change === undefined ? {} : { change };
     const result = machine.submit({ type: 'run-job', name: 'job', scheduledAtMs, ...given });

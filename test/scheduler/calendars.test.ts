@@ -5,7 +5,7 @@ import type { Job } from '../../src/jobs/job.ts';
 import { previousInstant } from '../../src/jobs/next.ts';
 import { closeChain, reopenChain } from '../../src/scheduler/leader/chain.ts';
 import { isUnchanged } from '../../src/scheduler/state/apply-jobs.ts';
-import { closuresAt, versionsNow } from '../../src/scheduler/state/calendars.ts';
+import { closuresAt, currentVersions } from '../../src/scheduler/state/calendars.ts';
 import type { Closing } from '../../src/scheduler/state/command.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import { jobView } from '../../src/scheduler/state/reader.ts';
@@ -97,7 +97,7 @@ test('a calendar that is put again as it is stays as it is', () => {
 
 test('a calendar that is deleted and made again at once is another one to the jobs that name it', () => {
   const machine = setup(['2026-01-02']);
-  const versions = () => versionsNow(machine.state, ['holidays'])['holidays'];
+  const versions = () => currentVersions(machine.state, ['holidays'])['holidays'];
   const before = versions();
 
   machine.submit({ type: 'set-record', kind: 'calendar', name: 'holidays', value: null });

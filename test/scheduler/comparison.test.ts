@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Comparison, isNoted, type StateNote } from '../../src/scheduler/storage/comparison.ts';
+import { Comparison, isHashPoint, type StateHash } from '../../src/scheduler/storage/comparison.ts';
 import { fc } from '../helpers/seed.ts';
 
 const THREE = { voters: ['a', 'b', 'c'], outgoing: [] };
 
-function notes(...hashes: readonly number[]): StateNote[] {
+function notes(...hashes: readonly number[]): StateHash[] {
   return hashes.map((hash, position) => ({ index: 10 * (position + 1), hash }));
 }
 
 /** What server `a` knows. */
-function comparisonOf(own: readonly StateNote[], others: Readonly<Record<string, readonly StateNote[]>>): Comparison {
+function comparisonOf(own: readonly StateHash[], others: Readonly<Record<string, readonly StateHash[]>>): Comparison {
   const comparison = new Comparison();
   for (const note of own) comparison.note(note);
   for (const [server, heard] of Object.entries(others)) comparison.hear(server, heard);
@@ -18,10 +18,10 @@ function comparisonOf(own: readonly StateNote[], others: Readonly<Record<string,
 }
 
 test('an entry is noted where logged time enters another ten seconds, and at no other', () => {
-  assert.equal(isNoted(0, 1_700_000_000_000), true);
-  assert.equal(isNoted(19_999, 20_000), true);
-  assert.equal(isNoted(20_000, 29_999), false);
-  assert.equal(isNoted(20_000, 20_000), false);
+  assert.equal(isHashPoint(0, 1_700_000_000_000), true);
+  assert.equal(isHashPoint(19_999, 20_000), true);
+  assert.equal(isHashPoint(20_000, 29_999), false);
+  assert.equal(isHashPoint(20_000, 20_000), false);
 });
 
 test('a server is outvoted only where a majority of the voters agrees on another state', () => {

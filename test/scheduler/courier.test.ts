@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
-import { missWords } from '../../src/jobs/lack-words.ts';
-import type { Message } from '../../src/messages/message.ts';
-import type { Wish } from '../../src/messages/wishes.ts';
+import { describeMiss } from '../../src/jobs/lack-words.ts';
+import type { JobNotification } from '../../src/messages/message.ts';
+import type { NotificationSubscription } from '../../src/messages/wishes.ts';
 import { SlowRuns } from '../../src/scheduler/leader/slow-runs.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
@@ -14,7 +14,7 @@ import { put, Server } from './server.ts';
 const MINUTE_MS = 60 * SECOND_MS;
 
 /** A leader whose rules want to be told of failures, and a job that is run by hand. */
-function setup(changes: Partial<Job> = {}, whoReads: readonly Wish['readers'][] = ['people']) {
+function setup(changes: Partial<Job> = {}, whoReads: readonly NotificationSubscription['readers'][] = ['people']) {
   const server = new Server();
   server.wishes = whoReads.map((readers) => ({ happenings: ['failed', 'slow'], labels: {}, readers }));
   server.lead();
@@ -35,7 +35,7 @@ function setup(changes: Partial<Job> = {}, whoReads: readonly Wish['readers'][] 
   return { server, begin, fail };
 }
 
-function sent({ given }: Server): Message[] {
+function sent({ given }: Server): JobNotification[] {
   return given.flatMap((message) => (message.type === 'send' ? [message.message] : []));
 }
 
@@ -77,7 +77,7 @@ test('the message of a missed run names the tag that no node had, as `job why` d
 });
 
 test('the message of times that were missed while nobody led says how many, if they are several', () => {
-  const reason = missWords('window-passed', { lack: undefined, tags: null, nodes: null });
+  const reason = describeMiss('window-passed', { lack: undefined, tags: null, nodes: null });
   for (const [hours, expected] of [
     [2, reason],
     [3, `2 nominal times: ${reason}`],
@@ -345,7 +345,7 @@ test('messages that are too many for one entry are settled by several', () => {
 
 test('with very many rules people and programs each get what some of them want', () => {
   const server = new Server();
-  const rules = Array.from({ length: 101 }, (_, at): Wish => {
+  const rules = Array.from({ length: 101 }, (_, at): NotificationSubscription => {
     return { happenings: ['failed'], labels: { team: `t${at}` }, readers: 'people' };
   });
   server.wishes = [...rules, { happenings: ['started', 'succeeded'], labels: {}, readers: 'programs' }];

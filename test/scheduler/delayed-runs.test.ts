@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Random, randomInteger, seededRandom } from '../../src/base/random.ts';
 import { isFinished } from '../../src/jobs/run.ts';
-import { ON_SAME_KEY, type RunTerms } from '../../src/jobs/run-terms.ts';
+import { type EnqueueOptions, ON_SAME_KEY } from '../../src/jobs/run-terms.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import type { ManyRuns, Result } from '../../src/scheduler/state/intent.ts';
-import type { BatchRow, LaterRow } from '../../src/scheduler/state/queue-rows.ts';
+import type { BatchRow, TimerRow } from '../../src/scheduler/state/queue-rows.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import { pick, SEED } from '../helpers/seed.ts';
 import { checkState, rowsOf } from './invariants.ts';
@@ -22,7 +22,12 @@ function setup() {
   return { machine, uid, node };
 }
 
-function run(machine: Machine, terms: RunTerms, payload = '', requestId?: string): Extract<Result, { type: 'run' }> {
+function run(
+  machine: Machine,
+  terms: EnqueueOptions,
+  payload = '',
+  requestId?: string,
+): Extract<Result, { type: 'run' }> {
   const change = { executor: 'shell', executorConfig: { payload } };
   const result = machine.submit({ type: 'run-job', name: 'job', change, terms }, requestId);
   assert.ok(result.type === 'run', JSON.stringify(result));
@@ -385,7 +390,7 @@ test('with its job all delayed runs go, some with each entry', () => {
   checkState(machine);
 });
 
-function drawTerms(random: Random): RunTerms {
+function drawTerms(random: Random): EnqueueOptions {
   return {
     ...(random() < 0.7 ? { delayMs: randomInteger(random, 0, 10 * MINUTE_MS) } : {}),
     ...(random() < 0.7 ? { key: pick(random, ['a', 'b']) } : {}),
@@ -444,7 +449,7 @@ test('whatever happens, rows and counts of delayed runs and keys fit together', 
         if (row.type === 'run' && isFinished(row.state))
           assert.deepEqual([row.ahead, row.behind], [undefined, undefined], `${key} has ended, and stands in no line`);
     }
-    const later = [...machine.rows().values()].filter((row): row is LaterRow => row.type === 'later');
+    const later = [...machine.rows().values()].filter((row): row is TimerRow => row.type === 'later');
     assert.equal(later.length, machine.state.meta.later ?? 0);
   }
 });

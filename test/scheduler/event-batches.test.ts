@@ -5,7 +5,7 @@ import type { Job } from '../../src/jobs/job.ts';
 import { COMMAND_ITEMS_MAX } from '../../src/scheduler/state/command.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import type { EventRun, RunOutcome } from '../../src/scheduler/state/intent.ts';
-import { ANSWER_KEPT_MS } from '../../src/scheduler/state/requests.ts';
+import { RESPONSE_RETENTION_MS } from '../../src/scheduler/state/requests.ts';
 import { checkState } from './invariants.ts';
 import { Machine, makeSubmission, SECOND_MS } from './machine.ts';
 
@@ -123,7 +123,7 @@ test('full batches remove expired request ids faster than they add new ones', ()
   for (const run of idsOf([...send(...full('a')), ...send(...full('b'))])) machine.submit({ type: 'stop-run', run });
   const before = machine.state.meta.requests;
 
-  machine.nowMs += 2 * ANSWER_KEPT_MS;
+  machine.nowMs += 2 * RESPONSE_RETENTION_MS;
   send(...full('c'));
 
   assert.ok(machine.state.meta.requests < before);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../src/base/random.ts';
-import type { Applying } from '../../src/scheduler/state/applying.ts';
+import type { ApplyContext } from '../../src/scheduler/state/applying.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import { appendFire, resolveFire } from '../../src/scheduler/state/fires.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
@@ -11,7 +11,7 @@ import { Machine, MINUTE_MS, NOON_MS, SECOND_MS } from './machine.ts';
 
 const DAY_MS = 24 * 60 * MINUTE_MS;
 
-function applying(machine: Machine): Applying {
+function applying(machine: Machine): ApplyContext {
   const { state, nowMs: loggedMs } = machine;
   return {
     state,

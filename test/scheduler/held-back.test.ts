@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { HeldBack } from '../../src/scheduler/leader/held-back.ts';
+import { Backlog } from '../../src/scheduler/leader/held-back.ts';
 import { makeJob } from './machine.ts';
 
 test('a look that ends early is gone on with by the next one, so that each line has its turn', () => {
-  const heldBack = new HeldBack();
+  const heldBack = new Backlog();
   for (const [at, host] of ['a', 'b', 'c', 'd', 'e'].entries()) heldBack.add(host, makeJob({ tags: { host } }), at);
   const look = (most: number): string => {
     let seen = '';
@@ -21,7 +21,7 @@ test('a look that ends early is gone on with by the next one, so that each line 
 });
 
 test('a job whose workers are busy does not keep others from nodes that are free', () => {
-  const heldBack = new HeldBack();
+  const heldBack = new Backlog();
   heldBack.add('a', makeJob({ name: 'mail', executor: 'worker' }), 1);
   heldBack.add('b', makeJob({ name: 'backup' }), 2);
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { idIndex, ledBy } from '../../src/scheduler/state/id-index.ts';
+import { idIndex, newLeaderMeta } from '../../src/scheduler/state/id-index.ts';
 import type { MetaRow } from '../../src/scheduler/state/rows.ts';
 import { EMPTY_META } from '../../src/scheduler/state/state.ts';
 import { MINUTE_MS, NOON_MS, SECOND_MS } from './machine.ts';
@@ -9,7 +9,7 @@ const COPIED: MetaRow = { ...EMPTY_META, featureLevel: 9, appliedIndex: 100, log
 
 /** The first id of a cluster that begins with the copy. */
 function firstId(copy: MetaRow, afterMs: number, term = 4): number {
-  return idIndex({ ...copy, ...ledBy(copy, { term, loggedMs: copy.loggedMs + afterMs }) });
+  return idIndex({ ...copy, ...newLeaderMeta(copy, { term, loggedMs: copy.loggedMs + afterMs }) });
 }
 
 test('clusters that begin with one copy, one after another, use other ids, which grow', () => {
@@ -37,12 +37,12 @@ test('ids go on one by one under one leader, in a cluster that has just begun, a
 
   assert.equal(firstId(COPIED, 600 * MINUTE_MS, 3), 100);
   assert.equal(firstId(begun, NOON_MS), 100);
-  assert.deepEqual(ledBy(old, { term: 4, loggedMs: NOON_MS + 600 * MINUTE_MS }), {});
+  assert.deepEqual(newLeaderMeta(old, { term: 4, loggedMs: NOON_MS + 600 * MINUTE_MS }), {});
 });
 
 test('a copy of an older build is told from the original when the feature level rises', () => {
   const raised = { ...COPIED, loggedMs: NOON_MS + 600 * MINUTE_MS };
-  const led = ledBy(raised, { term: 4, loggedMs: raised.loggedMs, sinceMs: NOON_MS });
+  const led = newLeaderMeta(raised, { term: 4, loggedMs: raised.loggedMs, sinceMs: NOON_MS });
 
   assert.equal(idIndex({ ...raised, ...led }), firstId(COPIED, 600 * MINUTE_MS));
 });

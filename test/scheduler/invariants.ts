@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { partsOfRun, uidFromKey } from '../../src/jobs/ids.ts';
 import { countInstants } from '../../src/jobs/next.ts';
-import type { Timed } from '../../src/jobs/reading.ts';
+import type { ScheduledJob } from '../../src/jobs/reading.ts';
 import { isFinished } from '../../src/jobs/run.ts';
-import { startsBy } from '../../src/jobs/starts-by.ts';
+import { triggersOf } from '../../src/jobs/starts-by.ts';
 import { AUDIT_LISTS } from '../../src/scheduler/state/audit-rows.ts';
 import { calendarsOf } from '../../src/scheduler/state/calendars.ts';
 import { BOOT } from '../../src/scheduler/state/children.ts';
-import { triggersLeft } from '../../src/scheduler/state/children-left.ts';
+import { pendingTriggers } from '../../src/scheduler/state/children-left.ts';
 import type { RecordRow } from '../../src/scheduler/state/record-rows.ts';
 import type { RequestRow } from '../../src/scheduler/state/request-row.ts';
 import { encodeRow } from '../../src/scheduler/state/row-bytes.ts';
@@ -65,7 +65,7 @@ function checkCounts(machine: Machine, rows: ReadonlyMap<string, StateRow>): voi
   const { messages } = meta;
   const undelivered = (messages?.undeliveredNext ?? 0) - (messages?.undeliveredFirst ?? 0);
   assert.equal(count('message'), (messages?.due ?? 0) + undelivered, 'messages are counted');
-  assert.equal(count('trigger'), triggersLeft(machine.state), 'successes with children that are left are counted');
+  assert.equal(count('trigger'), pendingTriggers(machine.state), 'successes with children that are left are counted');
   const aside = [...rows.values()].filter((row) => row.type === 'request' && row.isAside === true).length;
   checkRequests(machine, count('request') - aside);
   checkKeys(rows);
@@ -151,7 +151,7 @@ function checkChildren(rows: ReadonlyMap<string, StateRow>): void {
   for (const row of rows.values()) {
     if (row.type === 'status' || row.type === 'orphans') listed.push(...row.children);
     if (row.type !== 'job') continue;
-    const { parents, isOnBoot } = startsBy(row.job);
+    const { parents, isOnBoot } = triggersOf(row.job);
     for (const name of isOnBoot ? [...parents, BOOT] : parents) {
       named.push(row.uid);
       const parent = rows.get(keys.name(name));
@@ -282,7 +282,7 @@ function checkGeneration(machine: Machine, uid: string, generation: number, own:
 }
 
 /** Times that a calendar has moved cannot be recomputed once that version of the calendar is gone. */
-function hasLostCalendar({ state }: Machine, { exceptions }: Timed): boolean {
+function hasLostCalendar({ state }: Machine, { exceptions }: ScheduledJob): boolean {
   if (exceptions?.movesTo === undefined) return false;
   return Object.entries(exceptions.calendars ?? {}).some(([name, version]) => {
     const newest = state.get<RecordRow<'calendar'>>(keys.record('calendar', name))?.value;
@@ -290,7 +290,7 @@ function hasLostCalendar({ state }: Machine, { exceptions }: Timed): boolean {
   });
 }
 
-function sourceOf(machine: Machine, uid: string, generation: number): Timed {
+function sourceOf(machine: Machine, uid: string, generation: number): ScheduledJob {
   const job = machine.job(uid);
   if (generation === job.generation) return job;
   const closed = machine.state.get<GenerationRow>(keys.generation(uid, generation));

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { executeItem } from '../../src/dispatcher/orders.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
-import type { RunChange } from '../../src/jobs/run.ts';
+import type { RunOverrides } from '../../src/jobs/run.ts';
 import { Machine } from './machine.ts';
 
 const JOB = { targets: 1, executorConfig: { command: 'true', env: 'A=secret:set,B=secret:missing' } };
@@ -15,7 +15,7 @@ function setup(level: number, knownLevel = 8) {
   const value = { sealed: 'as sealed' };
   machine.submit({ type: 'set-record', kind: 'secret', name: 'set', value });
   /** What the node is told of a run that begins now. */
-  const orderOf = (change?: RunChange) => {
+  const orderOf = (change?: RunOverrides) => {
     const result = machine.submit({ type: 'run-job', name: 'job', ...(change === undefined ? {} : { change }) });
     assert.ok(result.type === 'run');
     return executeItem(machine.state, executionIdOf(result.run.id, 0, 1));

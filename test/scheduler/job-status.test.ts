@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ExecutionOutcome } from '../../src/jobs/execution.ts';
-import type { RunChange } from '../../src/jobs/run.ts';
+import type { RunOverrides } from '../../src/jobs/run.ts';
 import { withInput } from '../../src/jobs/written-input.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import { Machine, makeFinish } from './machine.ts';
@@ -12,7 +12,7 @@ function setup(level: number) {
   machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
   machine.node('n1', { tags: { role: 'db' } });
   const uid = machine.put({ pauseAfter: 2 });
-  const run = (outcome: ExecutionOutcome, change?: RunChange, isStopped = false) => {
+  const run = (outcome: ExecutionOutcome, change?: RunOverrides, isStopped = false) => {
     const made = machine.submit({ type: 'run-job', name: 'job', ...(change === undefined ? {} : { change }) });
     const id = made.type === 'run' ? made.run.id : '';
     if (isStopped) machine.submit({ type: 'stop-run', run: id });
@@ -25,7 +25,7 @@ function setup(level: number) {
   return { run, said };
 }
 
-const withOptions = (executorConfig: Readonly<Record<string, string>>): RunChange => {
+const withOptions = (executorConfig: Readonly<Record<string, string>>): RunOverrides => {
   return { executor: 'shell', executorConfig };
 };
 const EXACT_INPUT = withInput({}, { id: 1 }, '{"id":1.0}');

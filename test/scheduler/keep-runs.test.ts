@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import { historyOf, keptRuns } from '../../src/scheduler/state/reader.ts';
+import { historyOf, retainedRuns } from '../../src/scheduler/state/reader.ts';
 import { checkState, rowsOf } from './invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS } from './machine.ts';
 
@@ -23,7 +23,7 @@ function runAll(changes: Partial<Job>, ends: string, level = KNOWN_LEVEL) {
   go(ends);
   /** In minutes after noon, newest first. */
   const kept = (before?: number) =>
-    [...keptRuns(machine.state, uid, machine.status(uid), before)].map(({ run }) => minuteOf(run?.scheduledAtMs));
+    [...retainedRuns(machine.state, uid, machine.status(uid), before)].map(({ run }) => minuteOf(run?.scheduledAtMs));
   const history = () => {
     const { allMs, failuresMs } = historyOf(machine.state, uid, machine.status(uid));
     return [minuteOf(allMs), minuteOf(failuresMs)];

@@ -1,10 +1,10 @@
 /** Of each command the entry that has most to do, in the largest state that limits allow, or one that shows as much. */
 
-import { LIST_JOBS_MAX, TOGETHER_MAX } from '../../src/api/json-text.ts';
+import { JOBS_PER_ENTRY_MAX, LIST_JOBS_MAX } from '../../src/api/json-text.ts';
 import type { Finish } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { RUN_TARGETS_MAX } from '../../src/jobs/placement.ts';
-import type { RunTerms } from '../../src/jobs/run-terms.ts';
+import type { EnqueueOptions } from '../../src/jobs/run-terms.ts';
 import { CHILDREN_MAX } from '../../src/scheduler/state/apply-jobs.ts';
 import { COMMAND_ITEMS_MAX, type Command, FINISHES_MAX, type Target } from '../../src/scheduler/state/command.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
@@ -22,7 +22,7 @@ export const LARGEST: Entries = {
     return completed(machine, { type: 'put-job', job: makeJob({ name: 'parent', retries: 1 }), runOnCreate: true });
   },
   'put-jobs': (machine) => {
-    const jobs = family(machine).slice(0, TOGETHER_MAX);
+    const jobs = family(machine).slice(0, JOBS_PER_ENTRY_MAX);
     const wanted = jobs.map((job) => ({ job: makeJob({ ...job, retries: 1 }), runOnCreate: true }));
     return completed(machine, { type: 'put-jobs', jobs: wanted });
   },
@@ -234,7 +234,7 @@ function everywhere(machine: Machine, runs: number): readonly string[] {
   return many(runs, () => runOf(machine, 'everywhere'));
 }
 
-function runOf(machine: Machine, name: string, terms: RunTerms = {}): string {
+function runOf(machine: Machine, name: string, terms: EnqueueOptions = {}): string {
   const made = machine.submit({ type: 'run-job', name, terms });
   if (made.type !== 'run') throw new Error(JSON.stringify(made));
   return made.run.id;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Finish } from '../../src/jobs/execution.ts';
 import { runIdOf } from '../../src/jobs/ids.ts';
-import { CAUSE, type RunChange } from '../../src/jobs/run.ts';
+import { CAUSE, type RunOverrides } from '../../src/jobs/run.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import type { PauseChange } from '../../src/scheduler/state/intent.ts';
 import { checkState } from './invariants.ts';
@@ -203,7 +203,7 @@ test('runs of a queue-all job go to other nodes while its own are away, and the 
     server.hello('n2', { slots: 1, tags: { role: 'db' } });
     pass(2 * SECOND_MS, ['n1', 'n2']);
     const uid = put(server, { schedule, concurrency: 'queue-all', tags: { role: 'db:1' }, targets: 1 });
-    const run = (change?: RunChange) => {
+    const run = (change?: RunOverrides) => {
       const [answer] = server.submit({ type: 'run-job', name: 'job', ...(change === undefined ? {} : { change }) });
       assert.ok(answer?.type === 'done' && answer.result.type === 'run', JSON.stringify(answer));
       return answer.result.run.id;

@@ -4,7 +4,7 @@ import { type Random, randomInteger, seededRandom } from '../../src/base/random.
 import type { ExecutionOutcome } from '../../src/jobs/execution.ts';
 import { HAPPENINGS, type Happening } from '../../src/jobs/happening.ts';
 import { countInstants } from '../../src/jobs/next.ts';
-import { Picture } from '../../src/scheduler/leader/picture.ts';
+import { LeaderCache } from '../../src/scheduler/leader/picture.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import { fc, pick, testRandom } from '../helpers/seed.ts';
@@ -188,15 +188,15 @@ test('a picture that follows the events is the one that a new leader would read 
 });
 
 /** As the first sweep of a new leader reads it; with all that will ever be due. */
-function pictureOf(machine: Machine): Picture {
-  const picture = new Picture(machine.state);
+function pictureOf(machine: Machine): LeaderCache {
+  const picture = new LeaderCache(machine.state);
   picture.sweep(Number.MAX_SAFE_INTEGER / 2, (_, found) => picture.take(found));
   machine.clock.advance(0);
   return picture;
 }
 
 /** Without the waits of deleted jobs, which are forgotten when they are looked at, or when their rows go. */
-function contentsOf({ roster, open, waiting, due }: Picture, machine: Machine): unknown {
+function contentsOf({ roster, open, waiting, due }: LeaderCache, machine: Machine): unknown {
   return {
     nodes: roster.rows.map(({ node, session, isOpen }) => `${node} ${session} ${isOpen}`).sort(),
     open: [...open].map(([execution, { node, session }]) => `${execution} ${node} ${session}`).sort(),
@@ -211,7 +211,7 @@ function contentsOf({ roster, open, waiting, due }: Picture, machine: Machine): 
 }
 
 /** Jobs that are due in the same instant have no order among themselves. */
-function timesOf(due: Picture['due']): string[] {
+function timesOf(due: LeaderCache['due']): string[] {
   const times: string[] = [];
   for (let { nextMs } = due; nextMs < Number.POSITIVE_INFINITY; { nextMs } = due) {
     times.push(...due.take(nextMs).map((uid) => `${nextMs} ${uid}`));

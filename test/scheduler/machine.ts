@@ -1,6 +1,6 @@
 import { sha256Hex } from '../../src/base/hash.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
-import type { Signed } from '../../src/jobs/caller.ts';
+import type { Attributed } from '../../src/jobs/caller.ts';
 import type { ExecutionOutcome, Finish } from '../../src/jobs/execution.ts';
 import { createIntlZones } from '../../src/jobs/intl-zones.ts';
 import { fullJob, type Job } from '../../src/jobs/job.ts';
@@ -20,7 +20,7 @@ import {
 import type { StateEvent } from '../../src/scheduler/state/event.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import type { Intent, Result, Submission, WriteCall } from '../../src/scheduler/state/intent.ts';
-import { callOf, knownToAll } from '../../src/scheduler/state/requests.ts';
+import { callOf, limitToFeatureLevel } from '../../src/scheduler/state/requests.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type {
   ExecutionRow,
@@ -93,7 +93,7 @@ export class Machine {
   /** Of the entry applied last. */
   events: readonly StateEvent[] = [];
   /** Of the calls that follow. */
-  caller: Signed = {};
+  caller: Attributed = {};
   expectsFailures = false;
   #requests = 0;
   readonly #random: Random;
@@ -135,7 +135,7 @@ export class Machine {
     const { state, schedules, roster, nowMs } = this;
     const random = this.#random;
     const submission = { ...makeSubmission(intent, requestId, this.caller), ...(again === undefined ? {} : { again }) };
-    const call = callOf(knownToAll(state, submission), callId);
+    const call = callOf(limitToFeatureLevel(state, submission), callId);
     return complete({ state, schedules, roster, random, nowMs, isSettled: true }, call);
   }
 

@@ -4,20 +4,20 @@ import { seededRandom } from '../../src/base/random.ts';
 import type { Happening } from '../../src/jobs/happening.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import type { Undelivered } from '../../src/messages/message.ts';
-import type { Wish } from '../../src/messages/wishes.ts';
+import type { NotificationSubscription } from '../../src/messages/wishes.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import type { MessageRow, News } from '../../src/scheduler/state/message-rows.ts';
+import type { MessageRow, NotifiedEvent } from '../../src/scheduler/state/message-rows.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS } from './machine.ts';
 
 const HOUR_MS = 60 * MINUTE_MS;
 
-function wish(...happenings: readonly Happening[]): Wish {
+function wish(...happenings: readonly Happening[]): NotificationSubscription {
   return { happenings, labels: {}, readers: 'people' };
 }
 
 /** A job that is due each minute from 12:01 on. */
-function setup(wishes: readonly Wish[], changes: Partial<Job> = {}, level = KNOWN_LEVEL) {
+function setup(wishes: readonly NotificationSubscription[], changes: Partial<Job> = {}, level = KNOWN_LEVEL) {
   const machine = new Machine();
   machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
   machine.apply({ type: 'note-wishes', nowMs: machine.nowMs, wishes });
@@ -39,8 +39,8 @@ function rowsOf(machine: Machine, prefix = 'message/'): [string, MessageRow][] {
   return [...machine.rows()].filter((row): row is [string, MessageRow] => row[0].startsWith(prefix));
 }
 
-function news(machine: Machine): News[] {
-  return rowsOf(machine).map(([, { about }]) => about as News);
+function news(machine: Machine): NotifiedEvent[] {
+  return rowsOf(machine).map(([, { about }]) => about as NotifiedEvent);
 }
 
 function happenings(machine: Machine): string[] {
@@ -146,7 +146,7 @@ test('a success after a failure is told as recovered, once, and other successes 
 });
 
 test('with `after` people are told from the third failure in a row on, and programs of each', () => {
-  const programs: Wish = { ...wish('failed'), readers: 'programs' };
+  const programs: NotificationSubscription = { ...wish('failed'), readers: 'programs' };
   for (const [wishes, told] of [
     [[wish('failed')], ['failed 3', 'failed 4']],
     [[programs], ['failed 1', 'failed 2', 'failed 1', 'failed 2', 'failed 3', 'failed 4']],
@@ -161,7 +161,7 @@ test('with `after` people are told from the third failure in a row on, and progr
 });
 
 test('programs that were told of a failure are told of its end, also if people were told of neither', () => {
-  const programs: Wish = { ...wish('failed', 'recovered'), readers: 'programs' };
+  const programs: NotificationSubscription = { ...wish('failed', 'recovered'), readers: 'programs' };
   const { machine, run } = setup([programs, wish('failed', 'recovered')], { notify: { after: 3 } });
 
   for (const outcome of ['failed', 'succeeded', 'succeeded'] as const) run(outcome);
@@ -207,7 +207,7 @@ test('people get ten messages an hour of a job, then one that says how many othe
 });
 
 test('successes hold back no failure, and have a summary of their own', () => {
-  const ends: Wish = { ...wish('succeeded', 'failed'), to: 'owner' };
+  const ends: NotificationSubscription = { ...wish('succeeded', 'failed'), to: 'owner' };
   const { machine, run } = setup([ends, wish('failed')], { ownerEmail: 'ann@example.org' });
 
   for (let count = 0; count < 12; count += 1) run('succeeded');
@@ -221,7 +221,7 @@ test('successes hold back no failure, and have a summary of their own', () => {
 });
 
 test('a job that names the happenings it wants is not held back by others that its owner would get', () => {
-  const ends: Wish = { ...wish('succeeded', 'failed'), to: 'owner', isDefault: true };
+  const ends: NotificationSubscription = { ...wish('succeeded', 'failed'), to: 'owner', isDefault: true };
   const notify = { on: ['failed'], to: ['ops@example.org'] } as const;
   const { machine, run } = setup([ends], { ownerEmail: 'ann@example.org', notify });
 

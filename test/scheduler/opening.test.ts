@@ -5,8 +5,13 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { StateSource } from '../../src/raft/log-open.ts';
 import { State } from '../../src/scheduler/state/state.ts';
-import { distrustState, type OpenedState, openSoundState, whyDistrusted } from '../../src/scheduler/storage/opening.ts';
-import { noteCleanStop } from '../../src/scheduler/storage/verify.ts';
+import {
+  distrustState,
+  type OpenedState,
+  openVerifiedState,
+  whyDistrusted,
+} from '../../src/scheduler/storage/opening.ts';
+import { recordCleanStop } from '../../src/scheduler/storage/verify.ts';
 import type { Disk } from '../../src/store/disk.ts';
 import { openSystemDisk } from '../../src/store/system-disk.ts';
 import { RecordingLog } from '../actors/harness.ts';
@@ -43,7 +48,7 @@ class Site {
 
   open(source: StateSource = 'peers', disk = this.disk): Promise<OpenedState | undefined> {
     const { log } = this;
-    return this.run(openSoundState({ disk, log, findSource: () => Promise.resolve(source) }));
+    return this.run(openVerifiedState({ disk, log, findSource: () => Promise.resolve(source) }));
   }
 
   /** So many rows as of entry 70, stopped in order or not. */
@@ -55,7 +60,7 @@ class Site {
       state.put(`finished/0/${number}`, { type: 'finished', run: `s${number}` });
     state.meta = { ...state.meta, appliedIndex: 70, appliedTerm: 3 };
     await this.run(new Promise<void>((resolve) => state.flush(() => resolve())));
-    if (isClean) await this.run(noteCleanStop(this.disk, opened.name, opened.storage));
+    if (isClean) await this.run(recordCleanStop(this.disk, opened.name, opened.storage));
     this.restart();
     return opened.name;
   }
@@ -173,18 +178,18 @@ test('a LevelDB that says itself that it is damaged begins anew; one that cannot
   t.after(() => disk.close());
   const log = new RecordingLog();
   const findSource = () => Promise.resolve('peers' as const);
-  const first = await openSoundState({ disk, log, findSource });
+  const first = await openVerifiedState({ disk, log, findSource });
   await first.storage.close();
   const manifest = (await readdir(join(directory, 'state'))).find((name) => name.startsWith('MANIFEST'));
   await writeFile(join(directory, 'state', manifest ?? ''), 'x'.repeat(100));
 
-  const opened = await openSoundState({ disk, log, findSource });
+  const opened = await openVerifiedState({ disk, log, findSource });
   await opened.storage.close();
   assert.deepEqual([opened.name, opened.isAnew], ['state-0', true]);
   assert.match(log.lines[0]?.message ?? '', /cannot be used: .*state is damaged: Corruption/);
   await rm(join(directory, 'state-0'), { recursive: true });
   await writeFile(join(directory, 'state-0'), 'no directory');
-  await assert.rejects(openSoundState({ disk, log, findSource }), /cannot open/);
+  await assert.rejects(openVerifiedState({ disk, log, findSource }), /cannot open/);
 });
 
 test('where nobody else has it a damaged state is refused and kept, with the code after which no supervisor starts the node again', async () => {

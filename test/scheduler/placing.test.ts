@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { STANDARD_RETRY } from '../../src/jobs/retry.ts';
+import { DEFAULT_RETRY } from '../../src/jobs/retry.ts';
 import { Roster } from '../../src/scheduler/leader/roster.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import { MINUTE_MS, makeFinish, NOON_MS, SECOND_MS } from './machine.ts';
@@ -360,7 +360,7 @@ test('a retry that shall go to another node goes there, or back to its own if th
     const { state } = server.machine;
     state.meta = { ...state.meta, featureLevel: KNOWN_LEVEL };
     for (const node of others) server.hello(node);
-    const job = { schedule: '@manually', targets: 1, retries: 1, retry: { ...STANDARD_RETRY, node: 'other' } } as const;
+    const job = { schedule: '@manually', targets: 1, retries: 1, retry: { ...DEFAULT_RETRY, node: 'other' } } as const;
     const uid = put(server, job);
     server.submit({ type: 'run-job', name: 'job' });
     server.advance(SECOND_MS, ['n1', ...others]);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { StateEvent } from '../../src/scheduler/state/event.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import { LOOKED_AT_MAX } from '../../src/scheduler/state/large-run.ts';
+import { ATTEMPTS_PER_ENTRY_MAX } from '../../src/scheduler/state/large-run.ts';
 import { checkState, rowsOf } from './invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS, SECOND_MS } from './machine.ts';
 
@@ -126,10 +126,10 @@ test('a run with too many attempts for one entry loses the newest first, and the
   const machine = new Machine();
   machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const node = machine.node('n1');
-  const uid = machine.put({ retries: LOOKED_AT_MAX });
+  const uid = machine.put({ retries: ATTEMPTS_PER_ENTRY_MAX });
   machine.submit({ type: 'run-job', name: 'job' });
   const run = machine.openRuns(uid)[0]?.id ?? '';
-  for (let attempt = 1; attempt <= LOOKED_AT_MAX; attempt += 1) {
+  for (let attempt = 1; attempt <= ATTEMPTS_PER_ENTRY_MAX; attempt += 1) {
     machine.finish(`${run}-0-${attempt}`, 'failed');
     machine.nowMs += MINUTE_MS;
     machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: 0, targets: [node] }] });

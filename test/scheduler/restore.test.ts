@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Applying } from '../../src/scheduler/state/applying.ts';
+import type { ApplyContext } from '../../src/scheduler/state/applying.ts';
 import { KNOWN_LEVEL, type WrittenRow } from '../../src/scheduler/state/feature-level.ts';
 import { INDEX_GAP, idIndex } from '../../src/scheduler/state/id-index.ts';
 import { beginRecovery, type Recovery, restore } from '../../src/scheduler/state/restore-rows.ts';
@@ -123,7 +123,7 @@ test('jobs that were paused by a label are still held back after a restore', () 
 function stateWith(key: string, row: object) {
   const { state } = new Machine();
   state.meta = { ...state.meta, restoring: { backup, after: '', rows: 0 } };
-  const applying = { state, index: 1, loggedMs: NOON_MS, events: [] } as unknown as Applying;
+  const applying = { state, index: 1, loggedMs: NOON_MS, events: [] } as unknown as ApplyContext;
   restore(applying, { backup, step: 'rows', rows: [[key, [2, row]]] });
   return state;
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RUN_TARGETS_MAX } from '../../src/jobs/placement.ts';
 import { DEFAULT_LIMITS } from '../../src/raft/state.ts';
-import { lackFor, Roster } from '../../src/scheduler/leader/roster.ts';
+import { nodeShortageField, Roster } from '../../src/scheduler/leader/roster.ts';
 import { encodeCommand } from '../../src/scheduler/state/command.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type { NodeRow } from '../../src/scheduler/state/rows.ts';
@@ -59,7 +59,7 @@ test('a command says of the nodes that a job lacks only as much as all servers u
     machine.node('n1');
     machine.roster.register({ ...(machine.roster.row('n1') as NodeRow), executors: ['http'] });
 
-    return lackFor(machine.state, machine.roster, makeJob());
+    return nodeShortageField(machine.state, machine.roster, makeJob());
   });
 
   const lack = { matching: 1, full: 0, drained: 0 };

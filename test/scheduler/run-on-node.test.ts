@@ -1,17 +1,17 @@
 /** A run by hand that names its node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RunChange } from '../../src/jobs/run.ts';
+import type { RunOverrides } from '../../src/jobs/run.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import { Machine } from './machine.ts';
 
-function setup(): { readonly machine: Machine; readonly run: (change: RunChange) => readonly string[] | string } {
+function setup(): { readonly machine: Machine; readonly run: (change: RunOverrides) => readonly string[] | string } {
   const machine = new Machine();
   machine.state.meta = { ...machine.state.meta, featureLevel: KNOWN_LEVEL };
   for (const name of ['web1', 'web2', 'web3']) machine.node(`id-${name}`, { name, tags: { role: 'web' } });
   machine.node('id-db1', { name: 'db1', tags: { role: 'db' } });
   machine.put({ tags: { role: 'web:2' } });
-  const run = (change: RunChange) => {
+  const run = (change: RunOverrides) => {
     const completed = machine.completed({ type: 'run-job', name: 'job', change });
     assert.ok(completed.type === 'command');
     if (completed.command.type === 'refuse') return completed.command.message;

@@ -5,13 +5,13 @@ import { seededRandom } from '../../src/base/random.ts';
 import { type Log, noMetrics, silentLog } from '../../src/base/telemetry.ts';
 import { createCallsActor } from '../../src/calls/calls-actor.ts';
 import type { CallsAnswer, CallsMessage, SubmitAnswer, WaitAnswer } from '../../src/calls/calls-message.ts';
-import { type ForwardFrame, type ForwardMessage, Forwards } from '../../src/calls/forwards.ts';
+import { Forwarder, type ForwardFrame, type ForwardMessage } from '../../src/calls/forwards.ts';
 import { decodeFrame } from '../../src/cluster/json-frame.ts';
 import { Dispatcher } from '../../src/dispatcher/dispatcher.ts';
 import type { FromNode, ToNode } from '../../src/executors/protocol.ts';
 import type { Undelivered } from '../../src/messages/message.ts';
-import type { MessengerAnswer, MessengerMessage } from '../../src/messages/messenger-actor.ts';
-import type { Wish } from '../../src/messages/wishes.ts';
+import type { NotifierAnswer, NotifierMessage } from '../../src/messages/messenger-actor.ts';
+import type { NotificationSubscription } from '../../src/messages/wishes.ts';
 import type { Entry, ProposeAnswer, RaftAnswer, RaftEvent, RaftRequest } from '../../src/raft/raft-protocol.ts';
 import { ClusterTime } from '../../src/scheduler/leader/cluster-time.ts';
 import type { SchedulerMessage } from '../../src/scheduler/leader/leader.ts';
@@ -65,7 +65,7 @@ class StubRaft implements Actor<RaftRequest, RaftAnswer> {
   }
 }
 
-type Given = Exclude<MessengerMessage, { readonly type: 'wishes' }>;
+type Given = Exclude<NotifierMessage, { readonly type: 'wishes' }>;
 
 /** The consensus side of one server, but for raft: state, scheduler, dispatcher and calls on virtual time. */
 export class Server {
@@ -75,7 +75,7 @@ export class Server {
   readonly state: ActorRef<StateMessage, StoredAnswer>;
   readonly scheduler: ActorRef<SchedulerMessage<FromNode>, CompleteAnswer>;
   readonly calls: ActorRef<CallsMessage, CallsAnswer>;
-  readonly forwards: Forwards;
+  readonly forwards: Forwarder;
   /** What the backend heard. */
   readonly progress: Progress[] = [];
   /** What the actors said, in order. */
@@ -106,7 +106,7 @@ export class Server {
   refuse: (command: Command, bytes: number) => Extract<ProposeAnswer, { type: 'refused' }>['code'] | null = () => null;
   onApplied: () => void = () => {};
   /** What the rules of this server want to be told. */
-  wishes: readonly Wish[] = [];
+  wishes: readonly NotificationSubscription[] = [];
   /** What its messenger was given. */
   readonly given: Given[] = [];
   /** Who has not received it; null: the messenger does not answer. */
@@ -167,7 +167,7 @@ export class Server {
     const { clock } = machine;
     const { voters = ['s1'] } = options;
     const time = new ClusterTime({ node: 's1', voters, clock, log: silentLog, metrics: noMetrics });
-    const messenger = this.system.spawn<MessengerMessage, MessengerAnswer>({
+    const messenger = this.system.spawn<NotifierMessage, NotifierAnswer>({
       name: 'messenger',
       create: () => ({
         receive: (message, reply) => {
@@ -207,7 +207,7 @@ export class Server {
           }),
       }),
     });
-    this.forwards = new Forwards({
+    this.forwards = new Forwarder({
       scheduler: this.scheduler,
       calls: () => this.calls,
       send: (server, bytes) => {

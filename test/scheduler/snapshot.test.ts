@@ -5,7 +5,7 @@ import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import type { StateRow } from '../../src/scheduler/state/rows.ts';
 import { State } from '../../src/scheduler/state/state.ts';
 import { createSnapshotPort, stateMeta } from '../../src/scheduler/storage/snapshot.ts';
-import { beginStateAnew, openStateStorage } from '../../src/scheduler/storage/state-names.ts';
+import { openStateStorage, replaceWithEmptyState } from '../../src/scheduler/storage/state-names.ts';
 import type { Disk } from '../../src/store/disk.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { MemoryDrive } from '../store/memory-disk.ts';
@@ -183,7 +183,7 @@ test('a damaged state that was kept is removed with the empty one in its place',
   await to.filled(10, 20);
   to.drive.crash(() => 0, 'any-subset');
   const disk = to.drive.open();
-  const begun = beginStateAnew(disk, { name: 'state', kept: null }, false);
+  const begun = replaceWithEmptyState(disk, { name: 'state', kept: null }, false);
   await to.call((done) => void begun.then(({ storage }) => storage.close()).then(() => done(null, null)));
   to.drive.crash(() => 0, 'any-subset');
   const receiver = await to.start();

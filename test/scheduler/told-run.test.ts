@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import { endOfRun, toldRun } from '../../src/scheduler/state/told-run.ts';
+import { endOfRun, summarizeRun } from '../../src/scheduler/state/told-run.ts';
 import { Machine, MINUTE_MS } from './machine.ts';
 
 test('the message of a failed run tells of the node that failed for good, not of a failure that a retry has mended', () => {
@@ -31,7 +31,7 @@ test('the message of a failed run tells of the node that failed for good, not of
 
     const row = machine.run(run);
     assert.ok(row !== undefined);
-    const { state, node, exitCode, attempts } = toldRun(machine.state, row);
+    const { state, node, exitCode, attempts } = summarizeRun(machine.state, row);
     assert.deepEqual([state, node, exitCode, attempts], ['partially-failed', `n${bad + 1}`, 5, 2]);
   }
 });

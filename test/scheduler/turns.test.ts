@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Random, seededRandom } from '../../src/base/random.ts';
 import { parseExecutionId, parseRunId, runIdOf } from '../../src/jobs/ids.ts';
-import { priorityOf, Turns } from '../../src/scheduler/leader/waiting.ts';
+import { PriorityTurns, priorityOf } from '../../src/scheduler/leader/waiting.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
 import { fc, pick, testRandom } from '../helpers/seed.ts';
 import { MINUTE_MS, makeFinish, SECOND_MS } from './machine.ts';
 import { leadingServer, put } from './server.ts';
 
 /** Who gets the next slots while all of these wait. */
-function slots(turns: Turns, waiting: readonly number[], count: number): string {
+function slots(turns: PriorityTurns, waiting: readonly number[], count: number): string {
   const order: number[] = [];
   for (let slot = 0; slot < count; slot += 1) {
     const priority = turns.next(waiting) as number;
@@ -33,12 +33,12 @@ for (const [waiting, order] of [
   [[6, 5, 1], '66665666656666566665666616666566665666656666566661'],
 ] as const) {
   test(`where ${waiting.join(', ')} wait, slots go to ${order}`, () => {
-    assert.equal(slots(new Turns(), waiting, order.length), order);
+    assert.equal(slots(new PriorityTurns(), waiting, order.length), order);
   });
 }
 
 test('slots that nobody below wanted do not count as a preference', () => {
-  const turns = new Turns();
+  const turns = new PriorityTurns();
   slots(turns, [6], 100);
 
   assert.equal(slots(turns, [6, 5], 5), '66665');
@@ -51,11 +51,11 @@ test('whoever comes and goes, no priority with waiting runs goes without its sha
       const all = [6, 5, 3, 1];
       const watched = pick(random, all);
       const share = 5 ** (all.indexOf(watched) + 1);
-      let turns = new Turns();
+      let turns = new PriorityTurns();
       let passedOver = 0;
       for (let slot = 0; slot < 2_000; slot += 1) {
         if (random() < 0.001) {
-          turns = new Turns();
+          turns = new PriorityTurns();
           passedOver = 0;
         }
         const waiting = all.filter((priority) => priority === watched || random() < 0.9);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { VersionRow, VersionsRow } from '../../src/scheduler/state/audit-rows.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
-import { madeBy } from '../../src/scheduler/state/versions.ts';
+import { lastChangeOf } from '../../src/scheduler/state/versions.ts';
 import { Machine, MINUTE_MS, makeJob, NEXT_LEVEL } from './machine.ts';
 
 const ANN = { door: 'http', name: 'ann' } as const;
@@ -42,13 +42,13 @@ test('a put that changes nothing leaves it who made the job as it is', () => {
   const machine = risen();
   machine.caller = { by: ANN };
   const uid = machine.put();
-  const made = madeBy(machine.job(uid));
+  const made = lastChangeOf(machine.job(uid));
   machine.caller = { by: BOB };
 
   machine.put();
   machine.put();
 
-  assert.deepEqual(madeBy(machine.job(uid)), made);
+  assert.deepEqual(lastChangeOf(machine.job(uid)), made);
   assert.deepEqual(machine.job(uid).by, BOB);
 });
 

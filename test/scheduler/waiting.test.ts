@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../src/base/random.ts';
-import { Alarms } from '../../src/scheduler/leader/alarms.ts';
-import { Picture } from '../../src/scheduler/leader/picture.ts';
+import { DeadlineQueue } from '../../src/scheduler/leader/alarms.ts';
+import { LeaderCache } from '../../src/scheduler/leader/picture.ts';
 import { Placing } from '../../src/scheduler/leader/placing.ts';
 import { Reservations } from '../../src/scheduler/leader/reservations.ts';
 import { Roster } from '../../src/scheduler/leader/roster.ts';
-import { priorityOf, Waiting } from '../../src/scheduler/leader/waiting.ts';
+import { priorityOf, WaitQueue } from '../../src/scheduler/leader/waiting.ts';
 import type { NodeRow, WaitRow } from '../../src/scheduler/state/rows.ts';
 import { Machine, makeJob } from './machine.ts';
 
@@ -43,7 +43,7 @@ function node(name: string, changes: Partial<NodeRow> = {}): NodeRow {
   };
 }
 
-function ready(waiting: Waiting, nowMs: number): WaitRow[] {
+function ready(waiting: WaitQueue, nowMs: number): WaitRow[] {
   return waiting.priorities(nowMs).flatMap((priority) => [...waiting.line(priority)]);
 }
 
@@ -52,7 +52,7 @@ function runs(waits: Iterable<WaitRow>): string[] {
 }
 
 test('waits are ready in the order in which they came, retries when their delay is over', () => {
-  const waiting = new Waiting();
+  const waiting = new WaitQueue();
   waiting.add(wait({ run: 'a-s1' }));
   waiting.add(wait({ run: 'b-s1', ordinal: 0, fromMs: 50 }));
   waiting.add(wait({ run: 'c-s1' }));
@@ -65,7 +65,7 @@ test('waits are ready in the order in which they came, retries when their delay 
 });
 
 test('runs of a job keep their order when a long line gives others their turn', () => {
-  const waiting = new Waiting();
+  const waiting = new WaitQueue();
   for (const run of ['a-s1', 'a-s2', 'a-s3', 'b-s1', 'a-s4']) waiting.add(wait({ run }));
   const [priority = 0] = waiting.priorities(0);
   waiting.postpone(priority, 2);
@@ -78,7 +78,7 @@ test('runs of a job keep their order when a long line gives others their turn', 
 test('a long list without a place rests, and a retry whose delay is over does not wake it again and again', () => {
   const machine = new Machine();
   const uid = machine.put({ tags: { my_role: 'nobody' } });
-  const picture = new Picture(machine.state);
+  const picture = new LeaderCache(machine.state);
   const { waiting, roster } = picture;
   roster.register(node('n1'));
   roster.setLive('n1', true);
@@ -95,7 +95,7 @@ test('a long list without a place rests, and a retry whose delay is over does no
 test('runs that wait in vain keep no other job from its turn, whatever priorities they have', () => {
   const machine = new Machine();
   const [idle, able] = [machine.put({ name: 'idle', tags: { my_role: 'nobody' } }), machine.put({ name: 'able' })];
-  const picture = new Picture(machine.state);
+  const picture = new LeaderCache(machine.state);
   const { waiting, roster } = picture;
   roster.register(node('n1'));
   roster.setLive('n1', true);
@@ -111,7 +111,7 @@ test('runs that wait in vain keep no other job from its turn, whatever prioritie
 });
 
 test('waits that are over leave nothing behind', () => {
-  const waiting = new Waiting();
+  const waiting = new WaitQueue();
   for (let number = 0; number < 5_000; number += 1) {
     waiting.add(wait({ run: `s${number}`, untilMs: number }));
     waiting.remove(`s${number}`, null);
@@ -121,7 +121,7 @@ test('waits that are over leave nothing behind', () => {
 });
 
 test('a later wait of the same target starts and ends at its own time', () => {
-  const waiting = new Waiting();
+  const waiting = new WaitQueue();
   waiting.add(wait({ run: 's1', ordinal: 0, fromMs: 10, untilMs: 20, attempt: 2 }));
   waiting.remove('s1', 0);
   waiting.add(wait({ run: 's1', ordinal: 0, fromMs: 200, untilMs: 300, attempt: 3 }));
@@ -133,7 +133,7 @@ test('a later wait of the same target starts and ends at its own time', () => {
 });
 
 test('a wait gives way to the next of its target', () => {
-  const waiting = new Waiting();
+  const waiting = new WaitQueue();
   waiting.add(wait({ run: 's1', ordinal: 0, node: 'old', attempt: 2 }));
   const next = wait({ run: 's1', ordinal: 0, node: 'new', fromMs: 50, attempt: 3 });
 
@@ -144,7 +144,7 @@ test('a wait gives way to the next of its target', () => {
 });
 
 test('alarms give each key once, in order, and nothing beyond their horizon', () => {
-  const due = new Alarms();
+  const due = new DeadlineQueue();
   due.horizonMs = 100;
   due.set('a', 50);
   due.set('b', 20);
@@ -217,7 +217,7 @@ test('a retry goes to its node whatever its tags say, another placement to any t
 });
 
 test('a run with a priority takes the turn of the oldest of its job, other jobs keep theirs, and time makes up for it', () => {
-  const waiting = new Waiting();
+  const waiting = new WaitQueue();
   const minuteMs = 60_000;
   for (const [run, minute, priority] of [
     ['0-1-ha', 1],
@@ -240,7 +240,7 @@ test('a run with a priority takes the turn of the oldest of its job, other jobs 
 
 test('each look at a line with priorities gives each run once, whatever comes and goes', () => {
   const random = seededRandom(7);
-  const waiting = new Waiting();
+  const waiting = new WaitQueue();
   const there = new Set<string>();
   for (let step = 0; step < 2_000; step += 1) {
     const run = `0-${Math.floor(random() * 3)}-h${Math.floor(random() * 40)}`;

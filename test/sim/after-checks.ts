@@ -5,8 +5,8 @@
 import { causeOfRun, parseExecutionId, partsOfRun } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { CAUSE, type RunState } from '../../src/jobs/run.ts';
-import { startsBy } from '../../src/jobs/starts-by.ts';
-import { triggersLeft } from '../../src/scheduler/state/children-left.ts';
+import { triggersOf } from '../../src/jobs/starts-by.ts';
+import { pendingTriggers } from '../../src/scheduler/state/children-left.ts';
 import type { StateEvent } from '../../src/scheduler/state/event.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type { JobRow, RunRow } from '../../src/scheduler/state/rows.ts';
@@ -56,7 +56,7 @@ export class AfterChecks {
 
   /** After each entry. Later entries may start children that this one left. */
   settle(state: State): void {
-    if (triggersLeft(state) > 0) return;
+    if (pendingTriggers(state) > 0) return;
     for (const [uid, owed] of this.#owed) {
       const name = this.#ledger.jobOf(uid)?.name;
       check(
@@ -78,7 +78,7 @@ export class AfterChecks {
 
   #arrive(uid: string, job: Job, { job: parent, state: end }: RunEnded): void {
     if (!isRequired(job, parent, end)) return;
-    const { isScheduled, isOneEnough } = startsBy(job);
+    const { isScheduled, isOneEnough } = triggersOf(job);
     if (isOneEnough && !isScheduled) return this.#owe(uid, 1);
     const kept = [...(this.#ends.get(uid) ?? [])].filter(([name, state]) => isRequired(job, name, state));
     const ends = new Map(kept).set(parent, end);

@@ -5,7 +5,7 @@
 
 import { partsOfRun } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
-import { STANDARD_RETRY } from '../../src/jobs/retry.ts';
+import { DEFAULT_RETRY } from '../../src/jobs/retry.ts';
 import { isAtLevel } from '../../src/scheduler/state/feature-level.ts';
 import type { Intent } from '../../src/scheduler/state/intent.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
@@ -50,7 +50,7 @@ export async function meetCrowds(world: World, workload: Workload): Promise<void
   await untilEnded(world, await ask(Array.from({ length: SUCCESSES }, () => ({ type: 'run-job', name: parent.name }))));
 
   world.plan = { ...plan, runMsMax: 0, failedShare: 1 };
-  const retry = { ...STANDARD_RETRY, delayMs: 0, factor: 1 };
+  const retry = { ...DEFAULT_RETRY, delayMs: 0, factor: 1 };
   const stubborn: Job = { ...PLAIN_JOB, name: 'stubborn', tags: { my_role: 'web' }, retries: RETRIES, retry };
   await ask([{ type: 'put-job', job: stubborn, runOnCreate: false }]);
   await untilEnded(world, await ask([{ type: 'run-job', name: stubborn.name }]));

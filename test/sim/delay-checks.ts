@@ -6,7 +6,7 @@ import { hashKey, parseExecutionId, partsOfRun } from '../../src/jobs/ids.ts';
 import { isFinished } from '../../src/jobs/run.ts';
 import { isBatch } from '../../src/scheduler/state/batches.ts';
 import type { StateEvent } from '../../src/scheduler/state/event.ts';
-import type { LineRow } from '../../src/scheduler/state/queue-rows.ts';
+import type { SerialQueueRow } from '../../src/scheduler/state/queue-rows.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import { NEVER_MS, type RunRow } from '../../src/scheduler/state/rows.ts';
 import { isKey } from '../../src/scheduler/state/run-keys.ts';
@@ -55,7 +55,7 @@ export class DelayChecks {
   #checkBegin(state: State, id: string): void {
     const [uid, key] = partsOfRun(id);
     const { beginsMs = 0, line } = state.get<RunRow>(keys.run(uid, key)) ?? {};
-    const turn = line === undefined ? key : state.get<LineRow>(keys.line(uid, hashKey(line)))?.turn;
+    const turn = line === undefined ? key : state.get<SerialQueueRow>(keys.line(uid, hashKey(line)))?.turn;
     check(turn === key, () => `${id} begins, and it is the turn of ${turn}`);
     check(
       beginsMs <= state.meta.loggedMs,

@@ -29,7 +29,7 @@ export const DISASTER_MISTAKES: readonly Mistake[] = [
     file: 'node/recover-server.js',
     find: 'const { restoring } = state.meta;',
     replace: `const { jobs, loggedMs, restoring } = state.meta;
-      if (noted === undefined && restoring?.backup === found.clusterUuid)
+      if (savedMarker === undefined && restoring?.backup === found.clusterUuid)
         return { identity: found, jobs, loggedMs, woundText: null };`,
     // One seed in fourteen recovers, and only a cluster that has added a voter by then cannot lead alone.
     seedsMax: 120,

@@ -1,6 +1,6 @@
 /** Lets things go wrong as the plan says, at times drawn from the seed. */
 import { CodedError } from '../../src/base/errors.ts';
-import { HEARD_MS } from '../../src/scheduler/leader/cluster-time.ts';
+import { SAMPLE_TTL_MS } from '../../src/scheduler/leader/cluster-time.ts';
 import { between, chance, pick, SOURCES } from './draw.ts';
 import { MIN_FREE_BYTES } from './members.ts';
 import { clog, partition } from './network-faults.ts';
@@ -12,7 +12,7 @@ import type { World } from './world.ts';
 /** Such jumps must not move logged time: more than what clocks that agree may differ by. */
 const JUMP_MS_MIN = 30_000;
 const JUMP_MS_MAX = 3 * 86_400_000;
-const JUMP_PAUSE_MS = HEARD_MS + 1_000;
+const JUMP_PAUSE_MS = SAMPLE_TTL_MS + 1_000;
 /** A few election timeouts: who was cut off then may lead again before others have mended its log. */
 const TOPPLED_MS_MAX = 4_000;
 /** A server whose disk takes no writes for so long has ended. */

@@ -12,7 +12,7 @@ const WITHOUT_FLAG: readonly Mistake[] = [
   {
     name: 'a scheduled run does not wait for its parents',
     file: 'scheduler/state/arrivals.js',
-    find: 'arrivedSince(source, row, needsSinceMs) === null',
+    find: 'parentRunsSince(source, row, needsSinceMs) === null',
     replace: 'false',
     seedsMax: 20,
   },

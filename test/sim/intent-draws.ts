@@ -4,10 +4,10 @@
  */
 import { sha256Hex } from '../../src/base/hash.ts';
 import { type Random, randomInteger } from '../../src/base/random.ts';
-import type { RunChange } from '../../src/jobs/run.ts';
-import { ON_SAME_KEY, type RunTerms } from '../../src/jobs/run-terms.ts';
+import type { RunOverrides } from '../../src/jobs/run.ts';
+import { type EnqueueOptions, ON_SAME_KEY } from '../../src/jobs/run-terms.ts';
 import { isAtLevel } from '../../src/scheduler/state/feature-level.ts';
-import type { EarlierResults, Expecting, Intent, PauseChange } from '../../src/scheduler/state/intent.ts';
+import type { ImportedResults, Intent, PauseChange, VersionCondition } from '../../src/scheduler/state/intent.ts';
 import type { RecordChange, RecordKind, Records } from '../../src/scheduler/state/record-rows.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type { JobRow, NameRow } from '../../src/scheduler/state/rows.ts';
@@ -238,7 +238,7 @@ const SETTINGS: {
 };
 
 /** What a run by hand does otherwise than its job says. */
-const RUN_CHANGES: { readonly [Name in keyof Required<RunChange>]: Draw<NonNullable<RunChange[Name]>> } = {
+const RUN_CHANGES: { readonly [Name in keyof Required<RunOverrides>]: Draw<NonNullable<RunOverrides[Name]>> } = {
   executor: { level: 4, draw: () => 'shell' },
   executorConfig: { level: 4, draw: ({ random }) => ({ [pick(random, ['command', 'env', 'payload'])]: 'A=1' }) },
   tags: { level: 4, draw: ({ random }) => drawTags(random) ?? {} },
@@ -247,7 +247,7 @@ const RUN_CHANGES: { readonly [Name in keyof Required<RunChange>]: Draw<NonNulla
 };
 
 /** When a run begins, and how it meets others. */
-const RUN_TERMS: { readonly [Name in keyof Required<RunTerms>]: Draw<NonNullable<RunTerms[Name]>> } = {
+const RUN_TERMS: { readonly [Name in keyof Required<EnqueueOptions>]: Draw<NonNullable<EnqueueOptions[Name]>> } = {
   atMs: { level: 9, draw: ({ random, nowMs }) => nowMs + randomInteger(random, -1_000, 60_000) },
   delayMs: { level: 9, draw: ({ random }) => randomInteger(random, 0, 30_000) },
   key: { level: 9, draw: ({ random }) => pick(random, RUN_KEYS) },
@@ -281,12 +281,12 @@ export function drawIntent(drawing: Drawing): Intent | undefined {
   return undefined;
 }
 
-function drawRunChange(drawing: Drawing): RunChange {
+function drawRunChange(drawing: Drawing): RunOverrides {
   return drawSome(drawing, RUN_CHANGES);
 }
 
-function drawTerms(drawing: Drawing): RunTerms {
-  const { keyForMs, ...terms }: RunTerms = drawSome(drawing, RUN_TERMS);
+function drawTerms(drawing: Drawing): EnqueueOptions {
+  const { keyForMs, ...terms }: EnqueueOptions = drawSome(drawing, RUN_TERMS);
   return terms.key === undefined || keyForMs === undefined ? terms : { ...terms, keyForMs };
 }
 
@@ -298,14 +298,14 @@ function drawSome<Drawn>(drawing: Drawing, table: Readonly<Record<string, Draw<u
 }
 
 /** Some clients say which version of the job they have read: often the present one. */
-function drawExpected(random: Random, state: State, name: string): Expecting {
+function drawExpected(random: Random, state: State, name: string): VersionCondition {
   if (!isAtLevel(state, 7) || !chance(random, 0.1)) return {};
   const uid = state.get<NameRow>(keys.name(name))?.uid;
   const row = uid === undefined ? undefined : state.get<JobRow>(keys.job(uid));
   return { expectedIndex: row?.modifiedIndex ?? null };
 }
 
-function drawResults(random: Random, nowMs: number): EarlierResults {
+function drawResults(random: Random, nowMs: number): ImportedResults {
   const drawTime = () => (chance(random, 0.3) ? null : nowMs - randomInteger(random, 0, DAY_MS));
   return {
     name: drawName(random),

@@ -10,7 +10,7 @@ import { isFinished } from '../../src/jobs/run.ts';
 import type { Zones } from '../../src/jobs/zone.ts';
 import type { Entry } from '../../src/raft/raft-protocol.ts';
 import type { EntryId } from '../../src/raft/types.ts';
-import { AGREE_MS } from '../../src/scheduler/leader/cluster-time.ts';
+import { SKEW_MS_MAX } from '../../src/scheduler/leader/cluster-time.ts';
 import { type Command, decodeCommand } from '../../src/scheduler/state/command.ts';
 import type { StateEvent } from '../../src/scheduler/state/event.ts';
 import { idIndex } from '../../src/scheduler/state/id-index.ts';
@@ -75,7 +75,7 @@ interface Start {
 const HASH_EVERY = 8;
 const CHECK_ROWS_EVERY = 500;
 /** What one leader's clock may be ahead by before the others count, and what right clocks are off by. */
-const TIME_MS_MAX = AGREE_MS + 1_000;
+const TIME_MS_MAX = SKEW_MS_MAX + 1_000;
 const CHECK_ORDER_EVERY = 25;
 /** As long as answers to requests are kept. */
 const KEPT_MS = 600_000;

@@ -1,7 +1,7 @@
 /** The jobs that clients put. */
 import { type Random, randomInteger } from '../../src/base/random.ts';
 import { fullJob, type Job } from '../../src/jobs/job.ts';
-import { STANDARD_RETRY } from '../../src/jobs/retry.ts';
+import { DEFAULT_RETRY } from '../../src/jobs/retry.ts';
 import { isAtLevel } from '../../src/scheduler/state/feature-level.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type { State } from '../../src/scheduler/state/state.ts';
@@ -174,7 +174,7 @@ function drawPolicies(random: Random): (Policies & Partial<Pick<Job, 'concurrenc
   return {
     ...(chance(random, 0.5) ? { concurrency: pick(random, ['queue', 'replace', 'queue-all'] as const) } : {}),
     catchUp: pick(random, ['newest', 'none', 'all'] as const),
-    retry: chance(random, 0.5) ? null : { ...STANDARD_RETRY, factor: 1, node: pick(random, ['other', 'any'] as const) },
+    retry: chance(random, 0.5) ? null : { ...DEFAULT_RETRY, factor: 1, node: pick(random, ['other', 'any'] as const) },
     pauseAfter: chance(random, 0.2) ? randomInteger(random, 1, 5) : null,
     maxRuns: chance(random, 0.2) ? randomInteger(random, 1, 8) : null,
     limits: chance(random, 0.4) ? { [pick(random, Object.keys(LIMITS))]: 1 } : null,

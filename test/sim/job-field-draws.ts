@@ -6,7 +6,7 @@ import { type Random, randomInteger } from '../../src/base/random.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { JOB_FIELDS } from '../../src/jobs/job-fields.ts';
 import { PRIORITY_MAX } from '../../src/jobs/run-terms.ts';
-import { isStartedByHandAlone, startsBy } from '../../src/jobs/starts-by.ts';
+import { isManualOnly, triggersOf } from '../../src/jobs/starts-by.ts';
 import { isAtLevel } from '../../src/scheduler/state/feature-level.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import { chance, pick } from './draw.ts';
@@ -66,7 +66,7 @@ const FIELD_DRAWS: { readonly [Field in Exclude<keyof Job, BasicField>]: FieldDr
   priority: { share: 0.2, draw: ({ random }) => randomInteger(random, 1, PRIORITY_MAX) },
   inputs: {
     share: 0.1,
-    draw: ({ job }) => ({ CITY: isStartedByHandAlone(job) ? { type: 'text' } : { type: 'text', default: 'Rome' } }),
+    draw: ({ job }) => ({ CITY: isManualOnly(job) ? { type: 'text' } : { type: 'text', default: 'Rome' } }),
   },
   ownerEmail: { share: 0.1, draw: () => 'owner@example.org' },
   notify: {
@@ -80,7 +80,7 @@ const FIELD_DRAWS: { readonly [Field in Exclude<keyof Job, BasicField>]: FieldDr
   mustStartWithinMs: { share: 0.15, draw: ({ random }) => drawWaitMs(random) },
   mustSucceedBy: {
     share: 0.15,
-    draw: ({ random, job }) => (startsBy(job).isScheduled && chance(random, 0.3) ? '01:00' : drawWaitMs(random)),
+    draw: ({ random, job }) => (triggersOf(job).isScheduled && chance(random, 0.3) ? '01:00' : drawWaitMs(random)),
   },
 };
 

@@ -7,15 +7,15 @@
 import { CATCH_UP_WINDOW_MS, nextDue } from '../../src/jobs/catch-up.ts';
 import type { FireOutcome, FireReason } from '../../src/jobs/fire.ts';
 import { countInstants, nextInstant } from '../../src/jobs/next.ts';
-import { startsBy } from '../../src/jobs/starts-by.ts';
+import { triggersOf } from '../../src/jobs/starts-by.ts';
 import type { Zones } from '../../src/jobs/zone.ts';
 import { Schedules } from '../../src/scheduler/leader/schedules.ts';
-import { versionsNow } from '../../src/scheduler/state/calendars.ts';
+import { currentVersions } from '../../src/scheduler/state/calendars.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type { FireRow, JobRow, StateRow } from '../../src/scheduler/state/rows.ts';
 import type { State } from '../../src/scheduler/state/state.ts';
 import type { StatusRow } from '../../src/scheduler/state/status-row.ts';
-import { ledgerTimeOf } from '../../src/scheduler/state/triggers.ts';
+import { fireTimeOf } from '../../src/scheduler/state/triggers.ts';
 import { listedRuns } from './vain-waits.ts';
 import { check } from './violation.ts';
 
@@ -152,13 +152,13 @@ export class Ledger {
       const account = new Account(state.get<JobRow>(keys.job(uid)) as JobRow);
       this.#keepCalendars(state, account.row);
       const { calendars = {} } = account.row.exceptions ?? {};
-      const now = versionsNow(state, Object.keys(calendars));
+      const now = currentVersions(state, Object.keys(calendars));
       account.isCalendarGone = Object.entries(calendars).some(([name, version]) => version !== 0 && now[name] === 0);
       const { cursorMs, fireHead, startedRuns } = state.get<StatusRow>(keys.status(uid)) as StatusRow;
       account.cursorMs = cursorMs;
       account.started = startedRuns;
       // A run that waits for its turn is ended when that comes.
-      const timesInLine = listedRuns(state, uid, 'delayedHead').map(ledgerTimeOf);
+      const timesInLine = listedRuns(state, uid, 'delayedHead').map(fireTimeOf);
       for (let key = fireHead; key !== null; ) {
         const { generation, firstMs, lastMs, count, outcome, older } = state.get<FireRow>(
           keys.fire(uid, key),
@@ -234,7 +234,7 @@ export class Ledger {
     const status = state.get<StatusRow>(keys.status(uid));
     check(status !== undefined, () => `${name}: no status row`);
     const isSpent = row.job.maxRuns !== null && account.started >= row.job.maxRuns;
-    const isQuiet = row.job.disabled || !startsBy(row.job).isScheduled || isSpent;
+    const isQuiet = row.job.disabled || !triggersOf(row.job).isScheduled || isSpent;
     check(
       status.cursorMs === account.cursorMs,
       () => `${name}: cursor ${status.cursorMs}, and its fires end at ${account.cursorMs}`,
@@ -307,7 +307,7 @@ export class Ledger {
     if (account === undefined) return;
     const { row } = account;
     // No schedule says how often a parent succeeds: `trigger-checks.ts` counts that.
-    if (!startsBy(row.job).isScheduled) return;
+    if (!triggersOf(row.job).isScheduled) return;
     const { schedule, context } = this.#schedules.sourceOf(row, account.fromMs);
     const { count } = countInstants(schedule, context, account.fromMs, account.cursorMs);
     const found = account.stretches
@@ -326,7 +326,7 @@ export class Ledger {
 function triggered(account: Account, { firstMs, outcome, reason }: FiredEvent): void {
   const { row, stretches, open } = account;
   const { name, disabled } = row.job;
-  check(!startsBy(row.job).isScheduled, () => `${name} is triggered at ${firstMs}, and no parent starts it`);
+  check(!triggersOf(row.job).isScheduled, () => `${name} is triggered at ${firstMs}, and no parent starts it`);
   check(disabled === (reason === 'disabled'), () => `${name} is triggered at ${firstMs}: ${outcome} ${reason}`);
   check(firstMs >= (stretches.at(-1)?.lastMs ?? 0), () => `${name} is triggered at ${firstMs}, before its last fire`);
   stretches.push({ generation: row.generation, firstMs, lastMs: firstMs, count: 1 });

@@ -6,8 +6,8 @@ import type { Random } from '../../src/base/random.ts';
 import type { Clock } from '../../src/base/time.ts';
 import { partsOfRun } from '../../src/jobs/ids.ts';
 import type { RunState } from '../../src/jobs/run.ts';
-import type { Messenger, Undelivered } from '../../src/messages/message.ts';
-import type { Wish } from '../../src/messages/wishes.ts';
+import type { Notifier, Undelivered } from '../../src/messages/message.ts';
+import type { NotificationSubscription } from '../../src/messages/wishes.ts';
 import type { StateEvent } from '../../src/scheduler/state/event.ts';
 import { isAtLevel } from '../../src/scheduler/state/feature-level.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
@@ -17,7 +17,7 @@ import { between, chance, SOURCES, sourceFor } from './draw.ts';
 import { check } from './violation.ts';
 import type { World } from './world.ts';
 
-const WISH: Wish = {
+const WISH: NotificationSubscription = {
   happenings: ['started', 'succeeded', 'failed', 'missed', 'slow'],
   labels: {},
   readers: 'programs',
@@ -46,7 +46,7 @@ export class Messages {
   }
 
   /** Of one life of a node. `onPromise`: the world has to let microtasks run. */
-  messenger(clock: Clock, onPromise: () => void): Messenger {
+  messenger(clock: Clock, onPromise: () => void): Notifier {
     return {
       onSubscriptions: (tell) => tell(this.#world.plan.isTold ? [WISH] : []),
       process: () => {

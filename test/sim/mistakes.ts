@@ -77,8 +77,8 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'of several instants that are due only the newest fires',
     file: 'scheduler/leader/chain.js',
-    find: '...planDue(job, isPaused, nowMs, heldSinceMs)]',
-    replace: '...planDue(job, isPaused, nowMs, heldSinceMs).slice(-1)]',
+    find: '...planDue(job, isPaused, nowMs, backloggedSinceMs)]',
+    replace: '...planDue(job, isPaused, nowMs, backloggedSinceMs).slice(-1)]',
     seedsMax: 3,
   },
   {
@@ -238,7 +238,7 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'a leader goes by its own clock, whatever the others say',
     file: 'scheduler/leader/cluster-time.js',
-    find: 'Math.abs(ownMs - agreedMs) <= AGREE_MS ? ownMs : agreedMs',
+    find: 'Math.abs(ownMs - agreedMs) <= SKEW_MS_MAX ? ownMs : agreedMs',
     replace: 'ownMs',
     seedsMax: 10,
   },
@@ -362,7 +362,7 @@ export const MISTAKES: readonly Mistake[] = [
     also: [
       {
         file: 'scheduler/leader/chain.js',
-        find: 'pausedUntilMs: heldUntilMs(pauses)',
+        find: 'pausedUntilMs: pausedThroughMs(pauses)',
         replace: 'pausedUntilMs: 0',
       },
     ],
@@ -371,7 +371,7 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'a run that is queued does not wait for the others',
     file: 'scheduler/state/apply-ends.js',
-    find: 'if (!isOneAtATime(job) ||',
+    find: 'if (!forbidsOverlap(job) ||',
     replace: 'if (true ||',
     seedsMax: 20,
   },
@@ -385,8 +385,8 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'a deleted job gives back the units of runs that go on',
     file: 'scheduler/state/remove-job.js',
-    find: 'leaveUnits(state, run, attempts);',
-    replace: 'leaveUnits(state, run, 0);',
+    find: 'orphanUnits(state, run, attempts);',
+    replace: 'orphanUnits(state, run, 0);',
     seedsMax: 40,
   },
   {
@@ -413,8 +413,8 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'a new leader does not look for messages of the last one',
     file: 'scheduler/leader/courier.js',
-    find: 'this.#readDue();\n        if (this.#hasHeard)',
-    replace: 'if (this.#hasHeard)',
+    find: 'this.#readDue();\n        if (this.#isGraceOver)',
+    replace: 'if (this.#isGraceOver)',
     seedsMax: 20,
   },
   {
@@ -439,7 +439,7 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'messages about what a restore ends are sent before its end, and again after it',
     file: 'scheduler/leader/courier.js',
-    find: ' && !this.#isHeld',
+    find: ' && !this.#isSuspended',
     replace: '',
     seedsMax: 160,
   },
@@ -462,7 +462,7 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'the end of a run reads all its attempts',
     file: 'scheduler/state/large-run.js',
-    find: 'return targets * attempts > LOOKED_AT_MAX;',
+    find: 'return targets * attempts > ATTEMPTS_PER_ENTRY_MAX;',
     replace: 'return false;',
     seedsMax: 120,
   },
@@ -483,8 +483,8 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'a run host forgets a result once it has told its node',
     file: 'executors/hosts/kept-runs.js',
-    find: 'if (!hasNode && ending.reason === SILENT_STOP.reason)',
-    replace: 'if (hasNode || ending.reason === SILENT_STOP.reason)',
+    find: 'if (!hasNode && ending.reason === NODE_STALLED_STOP.reason)',
+    replace: 'if (hasNode || ending.reason === NODE_STALLED_STOP.reason)',
     seedsMax: 40,
   },
   {

@@ -7,7 +7,7 @@
  * A copy of an earlier boot is refused in the hall, which has a world of its own (`test/cluster/formation-world.ts`).
  */
 import type { Random } from '../../src/base/random.ts';
-import { HEARD_LOGS_KEY, readHeardLogs } from '../../src/raft/heard-logs.ts';
+import { PEER_INDEXES_KEY, readPeerIndexes } from '../../src/raft/heard-logs.ts';
 import type { MemoryDrive } from '../store/memory-disk.ts';
 import { chance, pick, SOURCES, sourceFor } from './draw.ts';
 import type { SimNode } from './sim-node.ts';
@@ -62,7 +62,7 @@ export class OldCopies {
     if (2 * sound.length <= servers.length || promises.isWounded(node)) return false;
     const { term } = promises.durableHead(node);
     return others.every((server) => {
-      const heard = readHeardLogs(promises.logOf(server).get(HEARD_LOGS_KEY)).get(node.id) ?? 0;
+      const heard = readPeerIndexes(promises.logOf(server).get(PEER_INDEXES_KEY)).get(node.id) ?? 0;
       return heard > lastIndex && promises.durableHead(server).term >= term;
     });
   }

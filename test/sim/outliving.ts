@@ -8,7 +8,7 @@
 import type { Random } from '../../src/base/random.ts';
 import { partsOfRun } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
-import { STANDARD_RETRY } from '../../src/jobs/retry.ts';
+import { DEFAULT_RETRY } from '../../src/jobs/retry.ts';
 import { DEFAULT_TIMING, type Timing } from '../../src/node/self.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type { RunRow } from '../../src/scheduler/state/rows.ts';
@@ -92,7 +92,7 @@ async function runInTrouble(stage: Stage, name: string): Promise<void> {
   const isShort = chance(random, 0.5);
   const runMs = calmMs + (isShort ? between(random, 0, 1.5 * trouble.firstMs) : retriedMs);
   const onLost = chance(random, isShort ? 0.5 : 0.9) ? 'retry' : 'fail';
-  const retry = { ...STANDARD_RETRY, delayMs: pick(random, [0, STANDARD_RETRY.delayMs]) };
+  const retry = { ...DEFAULT_RETRY, delayMs: pick(random, [0, DEFAULT_RETRY.delayMs]) };
   const job: Job = { ...PLAIN_JOB, name, targets: 1, retries: 1, retry, onLost };
   const { run, node, attempts } = await begin(stage, job, runMs);
 

@@ -1,4 +1,4 @@
-import { isOver, type Pause } from '../../src/jobs/pause.ts';
+import { hasPauseEnded, type Pause } from '../../src/jobs/pause.ts';
 import { NO_PARENTS } from '../../src/jobs/starts-by.ts';
 import { statusRow } from '../../src/scheduler/state/applying.ts';
 import type { PauseChange } from '../../src/scheduler/state/intent.ts';
@@ -24,7 +24,7 @@ export async function pause(world: World, workload: Workload, name: string): Pro
 /** Ends all that operators have done to hold work up: pauses, drained nodes, settings. */
 export async function letAllRun(world: World, workload: Workload, names: readonly string[]): Promise<void> {
   const state = stateOf(world.steadyLeader);
-  const isOn = (one: Pause | null) => one !== null && !isOver(one, state.meta.loggedMs);
+  const isOn = (one: Pause | null) => one !== null && !hasPauseEnded(one, state.meta.loggedMs);
   const paused = names.filter((name) => {
     const uid = rowOf(world, name)?.uid;
     return uid !== undefined && isOn(statusRow(state, uid).paused);

@@ -6,7 +6,7 @@ import { CAUSE } from '../../src/jobs/run.ts';
 import type { Units } from '../../src/jobs/shared-limit.ts';
 import type { Zones } from '../../src/jobs/zone.ts';
 import { Schedules } from '../../src/scheduler/leader/schedules.ts';
-import { versionsNow } from '../../src/scheduler/state/calendars.ts';
+import { currentVersions } from '../../src/scheduler/state/calendars.ts';
 import type { StateEvent } from '../../src/scheduler/state/event.ts';
 import { isAtLevel } from '../../src/scheduler/state/feature-level.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
@@ -93,7 +93,7 @@ export class PolicyChecks {
   /** Whatever starts a run. Its leader may not have known yet of a job or a calendar that has just changed. */
   #checkBlackout(state: State, row: JobRow, execution: string): void {
     const { loggedMs } = state.meta;
-    const versions = Object.values(versionsNow(state, row.job.blackout ?? []));
+    const versions = Object.values(currentVersions(state, row.job.blackout ?? []));
     if (versions.length === 0 || Math.max(row.openedMs, ...versions) > loggedMs - KNOWN_MS) return;
     const schedules = new Schedules(this.#zones, state);
     const isClosed = [loggedMs - KNOWN_MS, loggedMs].every((atMs) => schedules.isBlackout(row, atMs));

@@ -4,7 +4,7 @@
  */
 import { randomInteger } from '../../src/base/random.ts';
 import type { WorkerAnswer, WorkerCall, WorkerEnd, WorkerTask } from '../../src/executors/workers/worker-call.ts';
-import { nodeOf } from '../../src/node/worker-desk.ts';
+import { workerNodeId } from '../../src/node/worker-desk.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type { JobRow, NameRow } from '../../src/scheduler/state/rows.ts';
 import { between, chance, pick, SOURCES } from './draw.ts';
@@ -119,7 +119,9 @@ export class Programs extends Player {
     program.begun.add(execution);
     program.runs.set(execution, { isTriedAgain, end: null });
     trace.add(program.worker, `starts ${execution}`);
-    this.world.guard(() => invariants.started({ name: nodeOf(program.worker), lives: 1 }, task, clock.monotonic()));
+    this.world.guard(() =>
+      invariants.started({ name: workerNodeId(program.worker), lives: 1 }, task, clock.monotonic()),
+    );
     const error = chance(this.random, plan.failedShare) ? 'failed' : null;
     clock.after(between(this.random, 0, randomInteger(this.random, 1, Math.ceil(plan.runMsMax) + 1)), () => {
       end(program, execution, error);

@@ -6,7 +6,7 @@ import { rehearse } from '../../src/cli/rehearse/rehearsal.ts';
 import { createIntlZones } from '../../src/jobs/intl-zones.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { statusRow } from '../../src/scheduler/state/applying.ts';
-import { executionsOf, keptRuns } from '../../src/scheduler/state/reader.ts';
+import { executionsOf, retainedRuns } from '../../src/scheduler/state/reader.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type { FireRow, NameRow, NodeRow } from '../../src/scheduler/state/rows.ts';
 import type { State } from '../../src/scheduler/state/state.ts';
@@ -93,7 +93,7 @@ function lineOf(job: string, kind: string, atMs: number): string {
 
 function runsOf(state: State, name: string) {
   const { uid } = state.get<NameRow>(keys.name(name)) as NameRow;
-  const runs = [...keptRuns(state, uid, statusRow(state, uid))].flatMap(({ run }) => run ?? []);
+  const runs = [...retainedRuns(state, uid, statusRow(state, uid))].flatMap(({ run }) => run ?? []);
   return runs.map((run) => ({ run, attempts: executionsOf(state, uid, run) }));
 }
 

@@ -1,11 +1,11 @@
 /** What was accepted is done, late rather than never; and whoever has seen the fence of an attempt meets no older one that begins later. */
 import { causeOfRun, parseExecutionId, partsOfRun } from '../../src/jobs/ids.ts';
-import { isOneAtATime } from '../../src/jobs/job.ts';
+import { forbidsOverlap } from '../../src/jobs/job.ts';
 import { CAUSE } from '../../src/jobs/run.ts';
 import { jobRow } from '../../src/scheduler/state/applying.ts';
 import type { StateEvent } from '../../src/scheduler/state/event.ts';
 import { isAtLevel } from '../../src/scheduler/state/feature-level.ts';
-import { isApart } from '../../src/scheduler/state/left-out.ts';
+import { forbidsOverlapPerNode } from '../../src/scheduler/state/left-out.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type { RunRow } from '../../src/scheduler/state/rows.ts';
 import type { State } from '../../src/scheduler/state/state.ts';
@@ -79,7 +79,7 @@ export class RunChecks {
     const row = jobRow(state, partsOfRun(run)[0]);
     const { createdMs = 0 } = state.get<RunRow>(keys.run(...partsOfRun(run))) ?? {};
     // On all nodes a run goes on beside the one before, on nodes of its own.
-    const isAlone = row !== undefined && isOneAtATime(row.job) && !isApart(state, row.job);
+    const isAlone = row !== undefined && forbidsOverlap(row.job) && !forbidsOverlapPerNode(state, row.job);
     if (isOwn && isAlone && createdMs > row.openedMs) this.#alone.add(run);
   }
 }

@@ -2,11 +2,11 @@
  * The production code that turns webhook calls and NATS messages into runs, on the backend of a simulated server. HTTP and the NATS
  * connection are not simulated: calls and messages are handed over directly.
  */
-import { type Msg, headers as natsHeaders, type NatsConnection, type SubscriptionOptions } from 'nats';
+import { type Msg, type NatsConnection, headers as natsHeaders, type SubscriptionOptions } from 'nats';
 import type { Backend } from '../../src/api/backend/backend.ts';
-import type { Answer, ApiContext, Call } from '../../src/api/call.ts';
+import type { ApiContext, ApiRequest, ApiResponse } from '../../src/api/call.ts';
 import { JobSubjects } from '../../src/api/doors/nats-subjects.ts';
-import { EVENT_CODE } from '../../src/api/start-by-event.ts';
+import { WEBHOOK_HANDLERS } from '../../src/api/start-by-event.ts';
 
 export type DoorParts = Pick<ApiContext, 'backend' | 'clock' | 'log' | 'metrics' | 'makeRequestId'>;
 
@@ -37,9 +37,9 @@ export class SimDoors {
   }
 
   /** Like a message, the call waits while the server's thread is held up, and is lost if the server dies. */
-  callHook(call: Call): Promise<Answer> {
+  callHook(call: ApiRequest): Promise<ApiResponse> {
     return new Promise((resolve) => {
-      this.#context.clock.after(0, () => resolve(EVENT_CODE.hook(this.#context, call)));
+      this.#context.clock.after(0, () => resolve(WEBHOOK_HANDLERS.hook(this.#context, call)));
     });
   }
 

@@ -1,11 +1,11 @@
 /**
  * The process of a run host under `--survive-restarts`. It goes on while its node stands still or is gone. The product's rules
- * decide when it ends work (`NodeLease`) and when it forgets a result (`KeptRuns`); here are only its children and its timer.
+ * decide when it ends work (`NodeLease`) and when it forgets a result (`RetainedRuns`); here are only its children and its timer.
  */
 import type { Clock } from '../../src/base/time.ts';
-import { SILENT_STOP, type Stop } from '../../src/executors/endings.ts';
+import { NODE_STALLED_STOP, type Stop } from '../../src/executors/endings.ts';
 import type { Ending, ResumedRun, Task } from '../../src/executors/executor.ts';
-import { KeptRuns } from '../../src/executors/hosts/kept-runs.ts';
+import { RetainedRuns } from '../../src/executors/hosts/kept-runs.ts';
 import { NodeLease } from '../../src/executors/hosts/node-lease.ts';
 import { type Fate, SimExecutor } from './sim-executor.ts';
 
@@ -22,7 +22,7 @@ type Hear = (execution: string, ending: Ending) => void;
 const LOOK_MS = 100;
 
 export class SimHost {
-  readonly runs = new KeptRuns<Omit<ResumedRun, 'ending'>>();
+  readonly runs = new RetainedRuns<Omit<ResumedRun, 'ending'>>();
   readonly #options: SimHostOptions;
   readonly #lease = new NodeLease();
   readonly #children: SimExecutor;
@@ -75,7 +75,7 @@ export class SimHost {
       const graceMs = this.#lease.graceMs(clock.monotonic());
       if (graceMs === undefined) return this.#heedLease(task);
       trace(`stops ${task.execution}`);
-      this.#stops.set(task.execution, SILENT_STOP);
+      this.#stops.set(task.execution, NODE_STALLED_STOP);
       this.cancel(task.execution, Math.min(task.graceMs, graceMs));
     });
   }

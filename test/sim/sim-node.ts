@@ -9,8 +9,8 @@ import type { Channel, Transport } from '../../src/cluster/transport.ts';
 import type { Executor } from '../../src/executors/executor.ts';
 import type { WorkerAnswer, WorkerCall } from '../../src/executors/workers/worker-call.ts';
 import type { Zones } from '../../src/jobs/zone.ts';
-import type { Messenger } from '../../src/messages/message.ts';
-import { startConsensusHere } from '../../src/node/consensus-here.ts';
+import type { Notifier } from '../../src/messages/message.ts';
+import { startInlineConsensus } from '../../src/node/consensus-here.ts';
 import { type RunningNode, startNode } from '../../src/node/node.ts';
 import type { NodeConfig, Platform } from '../../src/node/platform.ts';
 import { ServerSide } from '../../src/node/server-side.ts';
@@ -41,7 +41,7 @@ export interface Surroundings {
   /** Whether it starts with a newer build than last time. */
   readonly isNewer: (node: SimNode) => boolean;
   readonly executor: (node: SimNode, life: Life) => Executor;
-  readonly messenger: (node: SimNode, clock: Clock) => Messenger;
+  readonly messenger: (node: SimNode, clock: Clock) => Notifier;
   readonly probes: (node: SimNode) => NonNullable<Platform['probes']>;
   readonly onLine: (node: SimNode, level: string, message: string, fields: LogFields) => void;
   /** Something of the node threw, so its process ends. */
@@ -168,7 +168,7 @@ export class SimNode {
     const life = new Life({ clock, turns, isThreaded, skewMs: () => this.skewMs, rate: this.rate });
     this.#life = life;
     this.#systems = [];
-    const code = this.config.isServer ? { ServerSide, startConsensusHere } : undefined;
+    const code = this.config.isServer ? { ServerSide, startConsensusHere: startInlineConsensus } : undefined;
     startNode({ ...this.config, knownLevel: this.knownLevel }, this.#platformOf(life, isThreaded), code).then(
       (node) => {
         if (life.isOver) return;

@@ -3,7 +3,7 @@ import { CodedError } from '../../src/base/errors.ts';
 import type { Log, LogFields } from '../../src/base/telemetry.ts';
 import type { Disk } from '../../src/store/disk.ts';
 import type { Journal, JournalDamage } from '../../src/store/journal.ts';
-import type { Room } from '../../src/store/shortage.ts';
+import type { DiskSpace } from '../../src/store/shortage.ts';
 import type { Row, ScanRange, Storage, StorageSnapshot, Write } from '../../src/store/storage.ts';
 
 export class SimLog implements Log {
@@ -87,7 +87,7 @@ export class SimDisk implements Disk {
     return this.#disk.replaceFile(name, content);
   }
 
-  room(): Promise<Room> {
+  room(): Promise<DiskSpace> {
     this.#watch.onPromise();
     return this.#disk.room();
   }

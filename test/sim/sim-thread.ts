@@ -10,9 +10,9 @@ import type { Random } from '../../src/base/random.ts';
 import { type Log, noMetrics } from '../../src/base/telemetry.ts';
 import type { Arrival, Channel, Transport } from '../../src/cluster/transport.ts';
 import type { Zones } from '../../src/jobs/zone.ts';
-import { receiveArrivals } from '../../src/node/arrivals.ts';
+import { routeFrames } from '../../src/node/arrivals.ts';
 import { type ConsensusProbes, startConsensus } from '../../src/node/consensus.ts';
-import { type PlacedConsensus, type Platform, transferLeadership } from '../../src/node/platform.ts';
+import { type ConsensusHandle, type Platform, transferLeadership } from '../../src/node/platform.ts';
 import type { Disk } from '../../src/store/disk.ts';
 import type { Life, Thread } from './life.ts';
 
@@ -74,7 +74,7 @@ export function placeOnThread(options: SimThreadOptions): NonNullable<Platform['
       probes,
     });
     const { state } = consensus;
-    receiveArrivals(transport, { consensus, work: null }, system);
+    routeFrames(transport, { consensus, work: null }, system);
     link.listen();
     return {
       here: null,
@@ -90,7 +90,7 @@ export function placeOnThread(options: SimThreadOptions): NonNullable<Platform['
         await consensus.stop();
         mainLink.end('the thread has stopped');
       },
-    } satisfies PlacedConsensus;
+    } satisfies ConsensusHandle;
   };
 }
 

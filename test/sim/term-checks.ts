@@ -5,7 +5,7 @@
 import { partsOfRun } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { CAUSE } from '../../src/jobs/run.ts';
-import type { RunTerms } from '../../src/jobs/run-terms.ts';
+import type { EnqueueOptions } from '../../src/jobs/run-terms.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
 import type { JobRow, RunRow } from '../../src/scheduler/state/rows.ts';
 import type { State } from '../../src/scheduler/state/state.ts';
@@ -18,7 +18,7 @@ export class TermChecks {
   readonly #gathering = new Map<string, string>();
 
   /** `run`: the answer to a request for a run with the terms `asked`. It may be an older run. */
-  record(state: State, run: RunView, asked: RunTerms = {}): void {
+  record(state: State, run: RunView, asked: EnqueueOptions = {}): void {
     const { loggedMs } = state.meta;
     const [uid] = partsOfRun(run.id);
     const job = state.get<JobRow>(keys.job(uid))?.job;
@@ -41,7 +41,7 @@ export class TermChecks {
   }
 }
 
-function defaultsOf({ delayMs, key, priority, gatherMs }: Job, { cause, change }: RunView): RunTerms {
+function defaultsOf({ delayMs, key, priority, gatherMs }: Job, { cause, change }: RunView): EnqueueOptions {
   if (cause === CAUSE.hand) return { delayMs: delayMs ?? 0, priority, ...(key === '' ? {} : { key }) };
   // An event for one node is a machine start, which is never gathered.
   return cause === CAUSE.event && change?.node === undefined ? { delayMs: gatherMs ?? 0 } : {};

@@ -1,6 +1,6 @@
 /** Each success of a parent has one outcome for each of its children, in the entry that records the success or soon after it. */
 import { parseExecutionId } from '../../src/jobs/ids.ts';
-import { triggersLeft } from '../../src/scheduler/state/children-left.ts';
+import { pendingTriggers } from '../../src/scheduler/state/children-left.ts';
 import type { StateEvent } from '../../src/scheduler/state/event.ts';
 import { isAtLevel } from '../../src/scheduler/state/feature-level.ts';
 import { keys } from '../../src/scheduler/state/row-keys.ts';
@@ -21,7 +21,7 @@ export class TriggerChecks {
   record(state: State, event: StateEvent): void {
     if (!isAtLevel(state, 7)) return;
     if (state.meta.appliedIndex !== this.#index && !this.#isLeft) this.#next(state.meta.appliedIndex);
-    this.#isLeft = triggersLeft(state) > 0;
+    this.#isLeft = pendingTriggers(state) > 0;
     if (event.type === 'stopped') this.#stopped.add(parseExecutionId(event.execution)?.run ?? '');
     if (event.type === 'fired' && event.isTrigger === true) add(this.#found, event.uid);
     if (event.type !== 'run-ended') return;

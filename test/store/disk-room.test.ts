@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { noMetrics, silentLog } from '../../src/base/telemetry.ts';
-import { DiskRoom } from '../../src/store/disk-room.ts';
-import type { Room } from '../../src/store/shortage.ts';
+import { DiskSpaceMonitor } from '../../src/store/disk-room.ts';
+import type { DiskSpace } from '../../src/store/shortage.ts';
 
 test('the free room is told as it was when it was asked for last; a disk that hangs is asked once', async () => {
-  const answers: ((room: Room) => void)[] = [];
+  const answers: ((room: DiskSpace) => void)[] = [];
   const told: unknown[] = [];
-  const disk = { label: 'data', room: () => new Promise<Room>((resolve) => answers.push(resolve)) };
+  const disk = { label: 'data', room: () => new Promise<DiskSpace>((resolve) => answers.push(resolve)) };
   const metrics = { gauge: (name: string, value: number) => told.push([name, value]) };
-  const room = new DiskRoom({ disk, minFreeBytes: 0, metrics, log: silentLog });
+  const room = new DiskSpaceMonitor({ disk, minFreeBytes: 0, metrics, log: silentLog });
 
   room.look();
   room.look();
@@ -34,7 +34,7 @@ test('each change of a shortage is one line that names disk and room', async () 
   };
   const disk = { label: '/data', room: () => Promise.resolve({ freeBytes }) };
   let freeBytes = 300 * mib;
-  const room = new DiskRoom({ disk, minFreeBytes: 100 * mib, metrics: noMetrics, log });
+  const room = new DiskSpaceMonitor({ disk, minFreeBytes: 100 * mib, metrics: noMetrics, log });
 
   const seen: unknown[] = [];
   for (const free of [300, 90, 80, 40, 55, 70, 110, 130]) {

@@ -10,7 +10,7 @@ import { promisify } from 'node:util';
 import { crc32 } from 'node:zlib';
 import { seededRandom } from '../../src/base/random.ts';
 import type { Journal } from '../../src/store/journal.ts';
-import type { RowPlace } from '../../src/store/segment-index.ts';
+import type { RowLocation } from '../../src/store/segment-index.ts';
 import { encodeSegmentHeader } from '../../src/store/segment-record.ts';
 import { SegmentReplay } from '../../src/store/segment-replay.ts';
 import type { Write } from '../../src/store/storage.ts';
@@ -345,7 +345,7 @@ function replayed(files: readonly Buffer[]): { rows: readonly string[]; damage: 
   for (const [position, bytes] of files.entries()) replay.take(position + 1, bytes);
   replay.finish();
   const rows = replay.index.keys('').map((key) => {
-    const { segment, offset, length } = replay.index.get(key) as RowPlace;
+    const { segment, offset, length } = replay.index.get(key) as RowLocation;
     return `${key}=${files[segment - 1]?.subarray(offset, offset + length)}`;
   });
   return { rows, damage: replay.damage };

@@ -4,7 +4,7 @@ import type { Random } from '../../src/base/random.ts';
 import type { Clock } from '../../src/base/time.ts';
 import { assertDiskName, type Disk } from '../../src/store/disk.ts';
 import type { Journal } from '../../src/store/journal.ts';
-import type { Room } from '../../src/store/shortage.ts';
+import type { DiskSpace } from '../../src/store/shortage.ts';
 import type { Storage } from '../../src/store/storage.ts';
 import { type CrashMode, MemoryDatabase, type MemoryStorage } from './memory-storage.ts';
 
@@ -161,7 +161,7 @@ export class MemoryDisk implements Disk {
     });
   }
 
-  room(): Promise<Room> {
+  room(): Promise<DiskSpace> {
     return this.#answer(() => ({ freeBytes: this.#drive.freeBytes() }));
   }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { roomText, type Shortage, shortageOf } from '../../src/store/shortage.ts';
+import { formatFreeSpace, type Shortage, shortageOf } from '../../src/store/shortage.ts';
 
 test('what was too little ends a quarter above its bound, so that it does not come and go', () => {
   const cases: readonly (readonly [freeBytes: number, last: 'enough' | 'low' | 'scarce', now: string])[] = [
@@ -31,8 +31,8 @@ test('a disk that has no room for files is full, however many bytes are free', (
 
   assert.equal(found(1_024), null);
   assert.deepEqual([found(1_000)?.isScarce, found(500)?.isScarce, found(0)?.isScarce], [false, true, true]);
-  assert.equal(roomText(found(500) as Shortage), '500 files (inodes)');
-  assert.equal(roomText(shortageOf({ freeBytes: 2 ** 20, freeFiles: 500 }, 2 ** 30, null) as Shortage), '1 MiB');
+  assert.equal(formatFreeSpace(found(500) as Shortage), '500 files (inodes)');
+  assert.equal(formatFreeSpace(shortageOf({ freeBytes: 2 ** 20, freeFiles: 500 }, 2 ** 30, null) as Shortage), '1 MiB');
 });
 
 function nameOf(shortage: Shortage | null): string {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import { silentLog } from '../../src/base/telemetry.ts';
 import { createClientExecutor } from '../../src/executors/clients/client-executor.ts';
-import { LIFE, OWNER } from '../../src/executors/clients/container-labels.ts';
+import { BOOT_VARIABLE, OWNER_VARIABLE } from '../../src/executors/clients/container-labels.ts';
 import { containerRemoval } from '../../src/executors/clients/container-removal.ts';
 import { RemoteWorkExecutor } from '../../src/executors/clients/remote-work-executor.ts';
 import { ContainerEngine } from '../../src/executors/clients/system-container-engine.ts';
@@ -17,7 +17,12 @@ const OWN_NODE = 'one/node /data';
 /** What the `container` executor promises, against an engine that has an image with BusyBox under the name `IMAGE`. */
 export function containerSuite(name: string, socket: () => string): void {
   const newContainers = (life = 'one', owner = OWN_NODE) => {
-    const environment = { PATH: process.env['PATH'], DOCKER_HOST: `unix://${socket()}`, [OWNER]: owner, [LIFE]: life };
+    const environment = {
+      PATH: process.env['PATH'],
+      DOCKER_HOST: `unix://${socket()}`,
+      [OWNER_VARIABLE]: owner,
+      [BOOT_VARIABLE]: life,
+    };
     const clients = createClientExecutor({ environment, log: silentLog });
     return new RemoteWorkExecutor({ clients, ...containerRemoval(environment) });
   };
@@ -91,9 +96,17 @@ export function containerSuite(name: string, socket: () => string): void {
       const ended = run(old, task);
       while ((await left()) === '[]');
 
-      await containerRemoval({ DOCKER_HOST: `unix://${socket()}`, [OWNER]: OWN_NODE, [LIFE]: 'old' }).removeOld();
+      await containerRemoval({
+        DOCKER_HOST: `unix://${socket()}`,
+        [OWNER_VARIABLE]: OWN_NODE,
+        [BOOT_VARIABLE]: 'old',
+      }).removeOld();
       const before = await left();
-      await containerRemoval({ DOCKER_HOST: `unix://${socket()}`, [OWNER]: OWN_NODE, [LIFE]: 'new' }).removeOld();
+      await containerRemoval({
+        DOCKER_HOST: `unix://${socket()}`,
+        [OWNER_VARIABLE]: OWN_NODE,
+        [BOOT_VARIABLE]: 'new',
+      }).removeOld();
       const ending = await ended;
       await old.close();
 

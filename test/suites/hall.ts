@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { type Envelope, encodeEnvelope, NOBODY } from '../../src/cluster/envelope.ts';
-import type { Hall } from '../../src/cluster/hall.ts';
+import { type Envelope, encodeEnvelope, NULL_ID } from '../../src/cluster/envelope.ts';
+import type { Discovery } from '../../src/cluster/hall.ts';
 import { A, B, C, KEY } from './strange-frames.ts';
 import type { Life, TransportSubject } from './transport.ts';
 
 /** A network with a hall, which nodes enter and leave. */
 export interface HallSubject extends Omit<TransportSubject, 'open'> {
-  enter(life: Life): Promise<Hall>;
+  enter(life: Life): Promise<Discovery>;
 }
 
 /** What every twin of the hall port must do. */
@@ -61,7 +61,7 @@ export function hallSuite(name: string, create: () => Promise<HallSubject>): voi
       discovery.broadcast(say('seven'));
       await world.settle();
 
-      await world.subject.inject('alive', NOBODY, seal({ from: B, fromBoot: 6, body: say('six') }));
+      await world.subject.inject('alive', NULL_ID, seal({ from: B, fromBoot: 6, body: say('six') }));
       await world.settle();
 
       assert.deepEqual(world.heard.sort(), ['b6>a six', 'b6>b six', 'b7>a seven', 'b7>b seven']);
@@ -73,7 +73,7 @@ export function hallSuite(name: string, create: () => Promise<HallSubject>): voi
       await world.settle();
 
       for (const count of [0, 0, 1, 1]) {
-        await world.subject.inject('alive', NOBODY, seal({ from: A, fromBoot: 3, count, body: say('the copy') }));
+        await world.subject.inject('alive', NULL_ID, seal({ from: A, fromBoot: 3, count, body: say('the copy') }));
       }
       await world.settle();
 
@@ -131,7 +131,7 @@ export function hallSuite(name: string, create: () => Promise<HallSubject>): voi
       check(`refused as ${reason}, counted and not answered: ${title}`, async (world) => {
         const [discovery] = await world.enter({ nodeId: A, boot: 1 });
 
-        await world.subject.inject('alive', NOBODY, frame());
+        await world.subject.inject('alive', NULL_ID, frame());
         await world.settle();
         assert.deepEqual(world.heard, []);
         assert.deepEqual(world.subject.refused(), { [reason]: 1 });
@@ -156,8 +156,8 @@ class World {
 
   async enter<const Lives extends readonly Life[]>(
     ...lives: Lives
-  ): Promise<{ -readonly [Place in keyof Lives]: Hall }> {
-    const halls: Hall[] = [];
+  ): Promise<{ -readonly [Place in keyof Lives]: Discovery }> {
+    const halls: Discovery[] = [];
     for (const life of lives) {
       const discovery = await this.subject.enter(life);
       discovery.onMessage(({ from, fromBoot, body }) => {
@@ -166,7 +166,7 @@ class World {
       halls.push(discovery);
     }
     await this.settle();
-    return halls as { -readonly [Place in keyof Lives]: Hall };
+    return halls as { -readonly [Place in keyof Lives]: Discovery };
   }
 
   settle(): Promise<void> {
@@ -186,10 +186,10 @@ function seal(envelope: Partial<Envelope>, key: Uint8Array = KEY): Uint8Array {
     channel: 'alive',
     thread: 'main',
     group: 0,
-    cluster: NOBODY,
+    cluster: NULL_ID,
     from: B,
     fromBoot: 1,
-    to: NOBODY,
+    to: NULL_ID,
     toBoot: 0,
     count: 0,
     body: say('a word'),

@@ -1,6 +1,6 @@
 /** Frames as a stranger on the network would make them, and whom the tests of transports are about. */
 import { crc32Of } from '../../src/base/hash.ts';
-import { type Envelope, encodeEnvelope, NOBODY } from '../../src/cluster/envelope.ts';
+import { type Envelope, encodeEnvelope, NULL_ID } from '../../src/cluster/envelope.ts';
 import type { Channel } from '../../src/cluster/transport.ts';
 
 export const CLUSTER = '1'.repeat(32);
@@ -20,7 +20,7 @@ export const STRANGE: readonly {
   { title: 'a later version', reason: 'version', frame: () => damaged(0) },
   { title: 'text', reason: 'version', frame: () => say('{"hello": "world"}') },
   { title: 'another cluster', reason: 'cluster', frame: () => seal({ cluster: '2'.repeat(32) }) },
-  { title: 'no cluster', reason: 'cluster', frame: () => seal({ cluster: NOBODY }) },
+  { title: 'no cluster', reason: 'cluster', frame: () => seal({ cluster: NULL_ID }) },
   { title: 'another key', reason: 'mac', frame: () => seal({}, say('another key')) },
   { title: 'no key', reason: 'mac', frame: () => seal({}, new Uint8Array(0)) },
   { title: 'a forged body under a right CRC', reason: 'mac', frame: () => withCrc(damaged(69)) },

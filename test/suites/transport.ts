@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { NOBODY } from '../../src/cluster/envelope.ts';
+import { NULL_ID } from '../../src/cluster/envelope.ts';
 import type { Channel, Transport } from '../../src/cluster/transport.ts';
 import { A, B, C, STRANGE, say, seal } from './strange-frames.ts';
 
@@ -162,9 +162,9 @@ export function transportSuite(name: string, create: () => Promise<TransportSubj
 
     check('the beacon, too, is heard once by each', async (world) => {
       await world.live({ nodeId: B, boot: 1 }, { nodeId: C, boot: 1, isServer: false });
-      const frame = seal({ channel: 'leader', to: NOBODY, body: say('here') });
+      const frame = seal({ channel: 'leader', to: NULL_ID, body: say('here') });
 
-      for (let count = 0; count < 2; count += 1) await world.subject.inject('leader', NOBODY, frame);
+      for (let count = 0; count < 2; count += 1) await world.subject.inject('leader', NULL_ID, frame);
       await world.settle();
 
       assert.deepEqual(world.heard.sort(), ['a1>b leader here', 'a1>c leader here']);

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OPERATIONS, type OperationName } from '../../src/api/operation-table.ts';
-import { ACTS } from '../../web/acts.ts';
+import { REQUIRED_ROLES } from '../../web/acts.ts';
 
 test('the page offers an operation to those whom the servers let do it', () => {
-  const roles = Object.keys(ACTS).map((name) => [name, OPERATIONS[name as OperationName].role]);
+  const roles = Object.keys(REQUIRED_ROLES).map((name) => [name, OPERATIONS[name as OperationName].role]);
 
-  assert.deepEqual(ACTS, Object.fromEntries(roles));
+  assert.deepEqual(REQUIRED_ROLES, Object.fromEntries(roles));
 });

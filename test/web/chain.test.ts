@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { documentStartsBy } from '../../src/jobs/parents-first.ts';
-import { arrowsOf, chainOf, JOBS_MAX, type Linked } from '../../web/chain.ts';
-import { placeChain } from '../../web/chain-places.ts';
+import { documentTriggers } from '../../src/jobs/parents-first.ts';
+import { buildGraph, edgesOf, type GraphNode, JOBS_MAX } from '../../web/chain.ts';
+import { layOutGraph } from '../../web/chain-places.ts';
 
 /** Jobs by name, each with what stands in its `after`. */
-function jobsOf(after: Readonly<Record<string, readonly string[]>>): ReadonlyMap<string, Linked> {
+function jobsOf(after: Readonly<Record<string, readonly string[]>>): ReadonlyMap<string, GraphNode> {
   const entries = Object.entries(after).map(([name, list]) => {
-    const startsBy = documentStartsBy({ after: [...list] });
+    const startsBy = documentTriggers({ after: [...list] });
     return [name, startsBy] as const;
   });
   return new Map(
@@ -29,19 +29,19 @@ const NIGHT = jobsOf({
 });
 
 test('a chain has the jobs above and below, and the others that those below wait for', () => {
-  const { names, more } = chainOf('extract', NIGHT);
+  const { names, more } = buildGraph('extract', NIGHT);
 
   // `audit` neither starts `extract` nor follows it.
   assert.deepEqual([...names].sort(), ['alarm', 'export', 'extract', 'load', 'rates', 'report']);
   assert.equal(more, 0);
-  assert.deepEqual(chainOf('alone', jobsOf({ alone: [] })).names, ['alone']);
+  assert.deepEqual(buildGraph('alone', jobsOf({ alone: [] })).names, ['alone']);
 });
 
 test('a large chain keeps the nearest jobs of both sides, and counts the others', () => {
   const names = Array.from({ length: 60 }, (_, at) => `spoke-${at}`);
   const spokes = Object.fromEntries(names.map((name) => [name, ['hub']]));
 
-  const chain = chainOf('hub', jobsOf({ first: [], second: ['first'], hub: ['second'], ...spokes }));
+  const chain = buildGraph('hub', jobsOf({ first: [], second: ['first'], hub: ['second'], ...spokes }));
 
   assert.equal(chain.names.length, JOBS_MAX);
   assert.deepEqual(
@@ -52,8 +52,8 @@ test('a large chain keeps the nearest jobs of both sides, and counts the others'
 });
 
 test('each job stands right of all that it waits for, and arrows pass between the jobs of other columns', () => {
-  const { names } = chainOf('extract', NIGHT);
-  const { jobs, arrows, rows } = placeChain(names, arrowsOf(names, NIGHT));
+  const { names } = buildGraph('extract', NIGHT);
+  const { jobs, arrows, rows } = layOutGraph(names, edgesOf(names, NIGHT));
 
   const columns = new Map(jobs.map(([name, { column }]) => [name, column]));
   assert.deepEqual(Object.fromEntries(columns), { export: 0, extract: 1, load: 2, rates: 2, report: 3, alarm: 3 });
@@ -70,5 +70,5 @@ test('each job stands right of all that it waits for, and arrows pass between th
 test('answers of different ages that make a ring are drawn all the same', () => {
   const ring = jobsOf({ a: ['b'], b: ['a'] });
 
-  assert.equal(placeChain(['a', 'b'], arrowsOf(['a', 'b'], ring)).jobs.length, 2);
+  assert.equal(layOutGraph(['a', 'b'], edgesOf(['a', 'b'], ring)).jobs.length, 2);
 });

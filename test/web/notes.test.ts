@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ScoreLine } from '../../src/api/rows/job-answers.ts';
-import { notesOf } from '../../web/notes.ts';
-import { WORDS } from '../../web/outcome.ts';
+import { markersOf } from '../../web/notes.ts';
+import { STATUS_LABELS } from '../../web/outcome.ts';
 
 test('runs without a nominal time have marks among the others, at the time at which they were made or were to begin', () => {
   const time = (minute: number) => new Date(Date.UTC(2026, 11, 21, 3, minute)).toISOString();
@@ -17,7 +17,7 @@ test('runs without a nominal time have marks among the others, at the time at wh
   const delayed = { ...byHand, id: 'h12', created_at: time(1), begins_at: time(12), finished_at: time(14) };
   const line = { job: 'a', past: fires, unplanned: [byHand, delayed], next: [time(40)] } as unknown as ScoreLine;
 
-  const notes = notesOf(line, Date.parse(time(30)));
+  const notes = markersOf(line, Date.parse(time(30)));
 
   assert.deepEqual(
     notes.map(({ run, kind }) => [run, kind]),
@@ -46,8 +46,8 @@ test('a run that waits is not said to run', () => {
   };
   const line = { job: 'a', past: [fire], unplanned: [], next: [] } as unknown as ScoreLine;
 
-  const [note] = notesOf(line, Date.parse('2026-12-21T03:00:00Z'));
+  const [note] = markersOf(line, Date.parse('2026-12-21T03:00:00Z'));
 
   assert.equal(note?.text, 'queued');
-  assert.equal(WORDS[note?.kind ?? 'ok'], 'running or queued');
+  assert.equal(STATUS_LABELS[note?.kind ?? 'ok'], 'running or queued');
 });

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { kindOfFire, reasonOf, wordOfFire } from '../../web/outcome.ts';
+import { labelOfFire, reasonOf, statusOfFire } from '../../web/outcome.ts';
 
 test('a missed time that a backfill has made up for is no longer shown as missed, and still says why it was', () => {
   const time = '2026-12-21T03:00:00Z';
   const missed = { outcome: 'missed', reason: 'shed', index: 1, first: time, last: time, count: 1 } as const;
   const madeUp = { ...missed, made_up: true };
 
-  assert.deepEqual([kindOfFire(missed), wordOfFire(missed)], ['missed', 'missed']);
-  assert.deepEqual([kindOfFire(madeUp), wordOfFire(madeUp)], ['late', 'backfilled']);
+  assert.deepEqual([statusOfFire(missed), labelOfFire(missed)], ['missed', 'missed']);
+  assert.deepEqual([statusOfFire(madeUp), labelOfFire(madeUp)], ['late', 'backfilled']);
   assert.match(reasonOf(madeUp), /too many runs were waiting/);
 });
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PrintedOutput } from '../../web/printed.ts';
+import { OutputBuffer } from '../../web/printed.ts';
 
 test('a progress bar that is written over for hours pushes no line out', () => {
-  const output = new PrintedOutput();
+  const output = new OutputBuffer();
   output.add('begun\n');
 
   for (let step = 0; step < 400; step += 1) output.add(`${'#'.repeat(100_000)}\r`);
@@ -14,7 +14,7 @@ test('a progress bar that is written over for hours pushes no line out', () => {
 });
 
 test('a program that never ends its line takes no more memory than one that does', () => {
-  const output = new PrintedOutput();
+  const output = new OutputBuffer();
 
   for (let part = 0; part < 100; part += 1) output.add('x'.repeat(500_000));
 

@@ -1,16 +1,16 @@
 /** The calendars page. A calendar lists the days and hours when the jobs that use it do not run. */
 import { type ReactNode, useState } from 'react';
 import type { CalendarAnswer } from '../../src/api/rows/calendar-answers.ts';
-import { CLOSURE } from '../../src/jobs/calendar.ts';
-import { part } from '../api.ts';
-import { useApi, useOrders } from '../data.ts';
-import { say } from '../notices.ts';
+import { CLOSURE_SYNTAX } from '../../src/jobs/calendar.ts';
+import { encodeSegment } from '../api.ts';
+import { useApi, useWrites } from '../data.ts';
+import { showToast } from '../notices.ts';
 import { Allowed } from '../parts/allowed.tsx';
-import { Card, Head, Problem } from '../parts/card.tsx';
+import { Card, ErrorMessage, PageHeader } from '../parts/card.tsx';
 import { Dialog } from '../parts/dialog.tsx';
 import { MonthOf } from '../parts/month.tsx';
-import { useRights } from '../rights.ts';
-import { clockAndZone, useZone } from '../time.ts';
+import { usePermissions } from '../rights.ts';
+import { formatTimeWithZone, useZone } from '../time.ts';
 import { count } from '../words.ts';
 
 export function CalendarsPage() {
@@ -19,7 +19,7 @@ export function CalendarsPage() {
   const [isNew, setIsNew] = useState(false);
   return (
     <>
-      <Head
+      <PageHeader
         title={
           calendars === undefined
             ? 'Calendars'
@@ -37,8 +37,8 @@ export function CalendarsPage() {
         }
       >
         <p>Jobs that use a calendar have no scheduled runs on its closed days.</p>
-        <Problem error={found.error} />
-      </Head>
+        <ErrorMessage error={found.error} />
+      </PageHeader>
       {isNew && <NewCalendar known={calendars ?? []} onDone={() => setIsNew(false)} />}
       {calendars?.map((calendar) => (
         <CalendarCard key={calendar.name} calendar={calendar} />
@@ -60,11 +60,11 @@ function NewCalendar(props: { readonly known: readonly CalendarAnswer[]; readonl
         </label>
         {isTaken && <p className="fault">A calendar with this name already exists. Edit it below.</p>}
       </div>
-      <Lines name={name.trim()} closed={[]} isReady={name.trim() !== '' && !isTaken} onDone={onDone}>
+      <CalendarEditor name={name.trim()} closed={[]} isReady={name.trim() !== '' && !isTaken} onDone={onDone}>
         <button type="button" onClick={onDone}>
           Cancel
         </button>
-      </Lines>
+      </CalendarEditor>
     </Card>
   );
 }
@@ -72,30 +72,30 @@ function NewCalendar(props: { readonly known: readonly CalendarAnswer[]; readonl
 function CalendarCard({ calendar }: { readonly calendar: CalendarAnswer }) {
   const { name, closed, modified_at: modifiedAt, by } = calendar;
   const zone = useZone();
-  const [isAsked, setIsAsked] = useState(false);
-  const orders = useOrders();
+  const [isConfirming, setIsConfirming] = useState(false);
+  const writes = useWrites();
   const remove = () => {
-    setIsAsked(false);
-    orders.mutate([{ method: 'DELETE', path: `/v1/calendars/${part(name)}` }], {
-      onSuccess: () => say(`${name} was deleted.`),
+    setIsConfirming(false);
+    writes.mutate([{ method: 'DELETE', path: `/v1/calendars/${encodeSegment(name)}` }], {
+      onSuccess: () => showToast(`${name} was deleted.`),
     });
   };
   return (
-    <Card title={name} note={`changed ${clockAndZone(modifiedAt, zone)}${by === undefined ? '' : ` by ${by}`}`}>
+    <Card title={name} note={`changed ${formatTimeWithZone(modifiedAt, zone)}${by === undefined ? '' : ` by ${by}`}`}>
       <MonthOf name={name} closed={closed} />
       <details>
         <summary>Closed days and hours</summary>
-        <Lines key={modifiedAt} name={name} closed={closed} isReady onDone={() => undefined}>
+        <CalendarEditor key={modifiedAt} name={name} closed={closed} isReady onDone={() => undefined}>
           <Allowed to="calendar-delete">
-            <button type="button" disabled={orders.isDisabled} onClick={() => setIsAsked(true)}>
+            <button type="button" disabled={writes.isDisabled} onClick={() => setIsConfirming(true)}>
               Delete …
             </button>
           </Allowed>
-        </Lines>
+        </CalendarEditor>
       </details>
-      <Problem error={orders.error} />
-      {isAsked && (
-        <Dialog title={`Delete ${name}?`} yes="Delete" isDestructive onYes={remove} onNo={() => setIsAsked(false)}>
+      <ErrorMessage error={writes.error} />
+      {isConfirming && (
+        <Dialog title={`Delete ${name}?`} yes="Delete" isDestructive onYes={remove} onNo={() => setIsConfirming(false)}>
           <p>A calendar cannot be deleted while jobs use it. Remove it from those jobs first.</p>
         </Dialog>
       )}
@@ -103,7 +103,7 @@ function CalendarCard({ calendar }: { readonly calendar: CalendarAnswer }) {
   );
 }
 
-interface LinesProps {
+interface CalendarEditorProps {
   readonly name: string;
   readonly closed: readonly string[];
   readonly isReady: boolean;
@@ -113,17 +113,20 @@ interface LinesProps {
 }
 
 /** Edits a calendar as text, one entry per line. */
-function Lines({ name, closed, isReady, onDone, children }: LinesProps) {
+function CalendarEditor({ name, closed, isReady, onDone, children }: CalendarEditorProps) {
   const [text, setText] = useState(closed.join('\n'));
-  const { may } = useRights();
-  const orders = useOrders();
+  const { may } = usePermissions();
+  const writes = useWrites();
   const save = () =>
-    orders.mutate([{ method: 'PUT', path: `/v1/calendars/${part(name)}`, body: { closed: text.split('\n') } }], {
-      onSuccess: () => {
-        say(`${name} was saved. The change takes effect within seconds.`);
-        onDone();
+    writes.mutate(
+      [{ method: 'PUT', path: `/v1/calendars/${encodeSegment(name)}`, body: { closed: text.split('\n') } }],
+      {
+        onSuccess: () => {
+          showToast(`${name} was saved. The change takes effect within seconds.`);
+          onDone();
+        },
       },
-    });
+    );
   return (
     <>
       <div className="field">
@@ -137,16 +140,16 @@ function Lines({ name, closed, isReady, onDone, children }: LinesProps) {
             onChange={({ target }) => setText(target.value)}
           />
         </label>
-        <small>Allowed: {CLOSURE}. Use # to add a comment.</small>
+        <small>Allowed: {CLOSURE_SYNTAX}. Use # to add a comment.</small>
       </div>
-      <Problem error={orders.error} />
+      <ErrorMessage error={writes.error} />
       <div className="act">
         <Allowed to="calendar-put">
           <button
             type="button"
             className="main"
-            disabled={orders.isDisabled || !isReady || text.trim() === ''}
-            aria-busy={orders.isPending}
+            disabled={writes.isDisabled || !isReady || text.trim() === ''}
+            aria-busy={writes.isPending}
             onClick={save}
           >
             Save

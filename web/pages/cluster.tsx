@@ -1,43 +1,43 @@
 /** The cluster page: leader, replication progress, servers waiting to join, and this server's metrics. */
 import type { Cluster } from '../../src/api/rows/cluster-answers.ts';
-import { part, query } from '../api.ts';
+import { encodeSegment, query } from '../api.ts';
 import type { Server } from '../api-types.ts';
-import { SOON_MS, useApi, useOrders } from '../data.ts';
-import { awayServers } from '../health.ts';
+import { FAST_POLL_MS, useApi, useWrites } from '../data.ts';
+import { countUnreachable } from '../health.ts';
 import { useMetrics } from '../metrics.ts';
-import { say } from '../notices.ts';
-import type { Kind } from '../outcome.ts';
+import { showToast } from '../notices.ts';
+import type { Status } from '../outcome.ts';
 import { Allowed } from '../parts/allowed.tsx';
-import { Card, Head, Problem } from '../parts/card.tsx';
-import { State } from '../parts/mark.tsx';
+import { Card, ErrorMessage, PageHeader } from '../parts/card.tsx';
+import { StatusLabel } from '../parts/mark.tsx';
 import { UndeliveredCard } from '../parts/undelivered.tsx';
-import { useRights } from '../rights.ts';
+import { usePermissions } from '../rights.ts';
 import { duration } from '../time.ts';
-import { capital, count } from '../words.ts';
+import { capitalize, count } from '../words.ts';
 
 /** A lag of up to this many entries is normal replication delay. */
-const BEHIND = 100;
+const LAG_MAX = 100;
 
 export function ClusterPage() {
-  const found = useApi<Cluster>('/v1/cluster', SOON_MS);
+  const found = useApi<Cluster>('/v1/cluster', FAST_POLL_MS);
   const cluster = found.data?.body;
   const hasLeader = cluster?.leader !== null;
-  const orders = useOrders();
-  const { may, isLimited } = useRights();
-  const lead = (name: string) =>
+  const orders = useWrites();
+  const { may, isLimited } = usePermissions();
+  const transferTo = (name: string) =>
     orders.mutate([{ method: 'POST', path: `/v1/cluster/transfer${query({ to: name })}` }], {
-      onSuccess: () => say(`${name} is now the leader.`),
+      onSuccess: () => showToast(`${name} is now the leader.`),
     });
   const add = (name: string) =>
-    orders.mutate([{ method: 'POST', path: `/v1/cluster/servers/${part(name)}` }], {
-      onSuccess: () => say(`${name} is joining and becomes a voter once it has caught up.`),
+    orders.mutate([{ method: 'POST', path: `/v1/cluster/servers/${encodeSegment(name)}` }], {
+      onSuccess: () => showToast(`${name} is joining and becomes a voter once it has caught up.`),
     });
   return (
     <>
-      <Head title={cluster === undefined ? 'Cluster' : headlineOf(cluster)} tab="Cluster">
+      <PageHeader title={cluster === undefined ? 'Cluster' : headlineOf(cluster)} tab="Cluster">
         <p>{cluster !== undefined && describe(cluster)}</p>
-        <Problem error={orders.error ?? found.error} />
-      </Head>
+        <ErrorMessage error={orders.error ?? found.error} />
+      </PageHeader>
       <div className="cols">
         <Card title="Servers" note={cluster === undefined ? '' : `term ${cluster.term}, index ${cluster.last_index}`}>
           <table className="servers">
@@ -53,7 +53,7 @@ export function ClusterPage() {
               {(cluster?.servers ?? []).map((server) => (
                 <tr key={server.node}>
                   <td className="key">
-                    <State kind={hasLeader ? stateOf(server) : 'next'}>{server.name}</State>
+                    <StatusLabel kind={hasLeader ? stateOf(server) : 'next'}>{server.name}</StatusLabel>
                   </td>
                   <td className="soft">{server.is_leader ? 'leader' : ROLES[server.role]}</td>
                   <td className="soft">{hasLeader ? lagOf(server, cluster?.last_index ?? 0) : 'unknown'}</td>
@@ -68,7 +68,7 @@ export function ClusterPage() {
                           className="small"
                           disabled={orders.isDisabled}
                           aria-label={`Make leader: ${server.name}`}
-                          onClick={() => lead(server.name)}
+                          onClick={() => transferTo(server.name)}
                         >
                           Make leader
                         </button>
@@ -79,7 +79,7 @@ export function ClusterPage() {
               {(cluster?.waiting ?? []).map(({ name, node }) => (
                 <tr key={node}>
                   <td className="key">
-                    <State kind="next">{name}</State>
+                    <StatusLabel kind="next">{name}</StatusLabel>
                   </td>
                   <td className="soft" colSpan={2}>
                     waiting to join
@@ -138,7 +138,7 @@ function ThisServer() {
 
 const ROLES = { voter: 'voter', joining: 'joining', leaving: 'leaving', learner: 'learner' } as const;
 
-function stateOf({ alive, wounded }: Server): Kind {
+function stateOf({ alive, wounded }: Server): Status {
   if (alive === false) return 'bad';
   return wounded ? 'late' : 'ok';
 }
@@ -146,28 +146,28 @@ function stateOf({ alive, wounded }: Server): Kind {
 function lagOf({ alive, wounded, match_index: index }: Server, lastIndex: number): string {
   const behind = lastIndex - index;
   if (wounded) return 'recovering';
-  const lag = behind <= BEHIND ? 'up to date' : `${behind.toLocaleString('en')} entries behind`;
+  const lag = behind <= LAG_MAX ? 'up to date' : `${behind.toLocaleString('en')} entries behind`;
   return alive === false ? `unreachable, ${lag}` : lag;
 }
 
 function headlineOf(cluster: Cluster): string {
   if (cluster.leader === null) return 'The cluster has no leader';
-  const away = awayServers(cluster);
-  return away === 0
+  const unreachable = countUnreachable(cluster);
+  return unreachable === 0
     ? `${cluster.leader} is the leader, all servers are online`
-    : `${cluster.leader} is the leader, ${count(away, 'server is', 'servers are')} unreachable`;
+    : `${cluster.leader} is the leader, ${count(unreachable, 'server is', 'servers are')} unreachable`;
 }
 
 function describe({ servers, issues = [], leader }: Cluster): string {
-  if (issues.length > 0) return `${capital(issues.join('. '))}.`;
+  if (issues.length > 0) return `${capitalize(issues.join('. '))}.`;
   if (leader === null) return 'An election takes about a second.';
   const voting = servers.filter(({ role }) => role === 'voter');
-  const away = voting.filter(({ alive }) => alive === false).length;
-  const spare = Math.floor((voting.length - 1) / 2) - away;
+  const unreachable = voting.filter(({ alive }) => alive === false).length;
+  const spare = Math.floor((voting.length - 1) / 2) - unreachable;
   if (voting.length === 1) return 'This is the only server, so no runs start while it is down.';
-  if (spare === 0 && away === 0) return 'A two-server cluster cannot tolerate a failure. Add a third server.';
+  if (spare === 0 && unreachable === 0) return 'A two-server cluster cannot tolerate a failure. Add a third server.';
   return spare > 0
-    ? `The cluster can tolerate ${count(spare, away === 0 ? 'server failure' : 'more server failure')}.`
+    ? `The cluster can tolerate ${count(spare, unreachable === 0 ? 'server failure' : 'more server failure')}.`
     : 'The cluster cannot tolerate another failure. Restart or replace unreachable servers.';
 }
 

@@ -2,25 +2,25 @@
 import { useQuery } from '@tanstack/react-query';
 import { type FormEvent, useState } from 'react';
 import { Link, useLocation, useSearchParams } from 'wouter';
-import { part, Refusal } from '../api.ts';
+import { ApiError, encodeSegment } from '../api.ts';
 import { useCheck, useTiming } from '../check.ts';
 import { valueAt } from '../draft.ts';
-import { type Base, keptDraft } from '../drafts.ts';
-import { useForeign } from '../foreign.ts';
+import { type BaseVersion, loadDraft } from '../drafts.ts';
+import { useOriginError } from '../foreign.ts';
 import { isShown } from '../form-fields.ts';
 import { type JobDraft, useJobDraft } from '../job-draft.ts';
-import { say } from '../notices.ts';
+import { showToast } from '../notices.ts';
 import { Allowed } from '../parts/allowed.tsx';
-import { Head, Problem } from '../parts/card.tsx';
+import { ErrorMessage, PageHeader } from '../parts/card.tsx';
 import { Conflict } from '../parts/conflict.tsx';
 import { FormContext } from '../parts/fields.tsx';
 import { JobForm } from '../parts/job-form.tsx';
 import { JsonCard } from '../parts/json-card.tsx';
 import { NoSuchJob } from '../parts/no-jobs.tsx';
-import { useRights } from '../rights.ts';
+import { usePermissions } from '../rights.ts';
 import { isNewJob, readJob, useSaveJob } from '../save-job.ts';
 
-const BLANK: Base = { document: { name: '', schedule: '', command: '', targets: 1 }, index: null };
+const BLANK: BaseVersion = { document: { name: '', schedule: '', command: '', targets: 1 }, index: null };
 
 /** Edits an existing job, a copy of one, or a new job. */
 export function EditorPage({ name }: { readonly name?: string }) {
@@ -37,38 +37,38 @@ export function EditorPage({ name }: { readonly name?: string }) {
   if (source === null) return <Editor key="new" page="new" first={BLANK} />;
   // Once the job has loaded, a failed refetch must not discard the user's input.
   if (stored.data === undefined || stored.isPlaceholderData)
-    return stored.isError ? <Problem error={stored.error} /> : <Head title={source} />;
+    return stored.isError ? <ErrorMessage error={stored.error} /> : <PageHeader title={source} />;
   const page = `${name === undefined ? 'copy' : 'edit'} ${source}`;
   const { document, index } = stored.data;
-  const copy: Base = { document: { ...document, name: '' }, index: null };
+  const copy: BaseVersion = { document: { ...document, name: '' }, index: null };
   // A job that was deleted during the edit can be recreated from the draft.
-  const first = index === null ? keptDraft(page)?.base : name === undefined ? copy : stored.data;
+  const first = index === null ? loadDraft(page)?.base : name === undefined ? copy : stored.data;
   if (first === undefined) return <NoSuchJob name={source} />;
   return <Editor key={page} page={page} first={first} {...(name === undefined ? {} : { name })} />;
 }
 
 interface EditorProps {
   readonly page: string;
-  readonly first: Base;
+  readonly first: BaseVersion;
   readonly name?: string;
 }
 
 function Editor({ page, first, name }: EditorProps) {
-  const [, go] = useLocation();
+  const [, navigate] = useLocation();
   const job = useJobDraft(page, first);
   const { draft, document, base } = job;
-  const [isTried, setIsTried] = useState(false);
-  const [stored, setStored] = useState<Base>();
-  const [thrown, setThrown] = useState<Pick<JobDraft, 'base' | 'document'>>();
+  const [isSubmitted, setIsSubmitted] = useState(false);
+  const [stored, setStored] = useState<BaseVersion>();
+  const [discarded, setDiscarded] = useState<Pick<JobDraft, 'base' | 'document'>>();
   const saving = useSaveJob();
-  const isForeign = useForeign() !== undefined;
-  const { caller, may } = useRights();
+  const isCrossOrigin = useOriginError() !== undefined;
+  const { caller, may } = usePermissions();
   const isReadOnly = caller !== undefined && !may('put');
   const check = useCheck(draft.type === 'document' ? draft.document : null);
   const timing = useTiming(document, check, name);
-  const refused = saving.error instanceof Refusal ? saving.error : check.refusal;
+  const refused = saving.error instanceof ApiError ? saving.error : check.refusal;
   // Do not flag empty fields until the user tries to save.
-  const faults = (refused?.faults ?? []).filter(({ field }) => isTried || !isEmpty(valueAt(document, field)));
+  const faults = (refused?.faults ?? []).filter(({ field }) => isSubmitted || !isEmpty(valueAt(document, field)));
   const edit =
     <Values extends readonly unknown[]>(change: (...values: Values) => void) =>
     (...values: Values) => {
@@ -76,7 +76,7 @@ function Editor({ page, first, name }: EditorProps) {
       change(...values);
     };
 
-  const save = (version: Base, written = document) => {
+  const save = (version: BaseVersion, written = document) => {
     setStored(undefined);
     saving.mutate(
       { document: written, base: version },
@@ -85,52 +85,52 @@ function Editor({ page, first, name }: EditorProps) {
           if (result.type === 'changed') return setStored(result.stored);
           job.drop();
           const { body, warning } = result;
-          say(warning === null ? `${body.name} was saved.` : `Saved. ${warning}`);
-          go(`/jobs/${part(body.name)}`);
+          showToast(warning === null ? `${body.name} was saved.` : `Saved. ${warning}`);
+          navigate(`/jobs/${encodeSegment(body.name)}`);
         },
       },
     );
   };
   const submit = (event: FormEvent) => {
     event.preventDefault();
-    setIsTried(true);
+    setIsSubmitted(true);
     if (draft.type === 'document' && !saving.isPending) save(base);
   };
-  const startOver = () => {
-    setThrown({ base, document });
+  const discard = () => {
+    setDiscarded({ base, document });
     job.begin(first, first.document);
   };
   const isNew = isNewJob(document, base);
   return (
     <form className="editor" onSubmit={submit} noValidate>
-      <Head
+      <PageHeader
         title={name === undefined ? 'New job' : isReadOnly ? `Definition of ${name}` : `Edit ${name}`}
         actions={
           <>
             {job.isChanged ? (
-              <button type="button" onClick={edit(startOver)}>
+              <button type="button" onClick={edit(discard)}>
                 Discard changes
               </button>
             ) : (
-              thrown !== undefined && (
-                <button type="button" onClick={edit(() => job.begin(thrown.base, thrown.document))}>
+              discarded !== undefined && (
+                <button type="button" onClick={edit(() => job.begin(discarded.base, discarded.document))}>
                   Restore my changes
                 </button>
               )
             )}
-            <Link className="btn" href={name === undefined ? '/jobs' : `/jobs/${part(name)}`}>
+            <Link className="btn" href={name === undefined ? '/jobs' : `/jobs/${encodeSegment(name)}`}>
               {isReadOnly ? 'Back' : 'Cancel'}
             </Link>
             <Allowed to="put">
               <button
                 type="submit"
                 className="main"
-                disabled={saving.isPending || isForeign || draft.type === 'broken' || stored !== undefined}
+                disabled={saving.isPending || isCrossOrigin || draft.type === 'broken' || stored !== undefined}
               >
                 Save
               </button>
             </Allowed>
-            {(faults.length === 0 || !isTried) && <Problem error={saving.error} />}
+            {(faults.length === 0 || !isSubmitted) && <ErrorMessage error={saving.error} />}
           </>
         }
       >
@@ -142,7 +142,7 @@ function Editor({ page, first, name }: EditorProps) {
         {isNew && name !== undefined && document['name'] !== '' && (
           <p>Changing the name creates a new job and leaves {name} unchanged.</p>
         )}
-      </Head>
+      </PageHeader>
       {stored !== undefined && (
         <Conflict
           versions={{ base: base.document, mine: document, theirs: stored.document }}

@@ -3,25 +3,25 @@ import { useState } from 'react';
 import { Link, Redirect } from 'wouter';
 import type { Job, Preview, ScoreLine } from '../../src/api/rows/job-answers.ts';
 import type { Execution, ListedRun } from '../../src/api/rows/run-answers.ts';
-import { documentStartsBy } from '../../src/jobs/parents-first.ts';
-import { part, query, Refusal } from '../api.ts';
+import { documentTriggers } from '../../src/jobs/parents-first.ts';
+import { ApiError, encodeSegment, query } from '../api.ts';
 import { isPaused, isTime } from '../api-types.ts';
-import { type Page, SOON_MS, useApi } from '../data.ts';
+import { FAST_POLL_MS, type Page, useApi } from '../data.ts';
 import { EXEC_JOB } from '../jobs.ts';
-import { Head } from '../parts/card.tsx';
-import { ChainCard } from '../parts/chain-card.tsx';
+import { PageHeader } from '../parts/card.tsx';
+import { DependenciesCard } from '../parts/chain-card.tsx';
 import { Durations } from '../parts/durations.tsx';
 import { History } from '../parts/history.tsx';
 import { JobActions } from '../parts/job-actions.tsx';
 import { NoSuchJob } from '../parts/no-jobs.tsx';
 import { quarantineText, ReleaseButton } from '../parts/quarantine.tsx';
-import { ScoreCard } from '../parts/score-card.tsx';
+import { TimelineCard } from '../parts/score-card.tsx';
 import { Versions } from '../parts/versions.tsx';
-import { WhatItDoes } from '../parts/what-it-does.tsx';
+import { JobSummary } from '../parts/what-it-does.tsx';
 import { WhyNow } from '../parts/why-now.tsx';
 import { spanFor } from '../span.ts';
-import { clock, isSameClock, precisionOf, useZone } from '../time.ts';
-import { capital, endOfPause, pairsOf, skippedTimes } from '../words.ts';
+import { formatTime, isSameOffset, precisionOf, useZone } from '../time.ts';
+import { capitalize, endOfPause, pairsOf, skippedTimes } from '../words.ts';
 
 const HOUR_MS = 3_600_000;
 const MEANING_MAX = 160;
@@ -29,25 +29,26 @@ const MEANING_MAX = 160;
 const TIMELESS: ReadonlySet<string> = new Set(['@manually', '@reboot']);
 
 export function JobPage({ name }: { readonly name: string }) {
-  const path = `/v1/jobs/${part(name)}`;
-  const found = useApi<Job>(path, SOON_MS);
+  const path = `/v1/jobs/${encodeSegment(name)}`;
+  const found = useApi<Job>(path, FAST_POLL_MS);
   const job = found.data?.body;
   const zone = useZone(job?.zone);
   // Remember the 404, because a refetch clears the error.
   const [isGone, setIsGone] = useState(false);
-  const isMissed = found.error instanceof Refusal && found.error.status === 404;
-  if (isMissed !== isGone && (isMissed || job !== undefined)) setIsGone(isMissed);
-  const line = useApi<ScoreLine>(`${path}/score${query({ from: 0, limit: 100 })}`, SOON_MS).data?.body;
-  const { isScheduled, parents } = documentStartsBy(job ?? {});
+  const isNotFound = found.error instanceof ApiError && found.error.status === 404;
+  if (isNotFound !== isGone && (isNotFound || job !== undefined)) setIsGone(isNotFound);
+  const line = useApi<ScoreLine>(`${path}/score${query({ from: 0, limit: 100 })}`, FAST_POLL_MS).data?.body;
+  const { isScheduled, parents } = documentTriggers(job ?? {});
   const preview = useApi<Preview>(job === undefined || !isScheduled ? null : `${path}/preview?count=3`).data?.body;
   const isOver = preview !== undefined && preview.times.length === 0;
   const delayed = useApi<Page<ListedRun>>(
     isOver ? `/v1/runs${query({ job: name, state: 'delayed', limit: 1 })}` : null,
-    SOON_MS,
+    FAST_POLL_MS,
   );
-  const runs = useApi<Page<ListedRun>>(`/v1/runs${query({ job: name, limit: 100 })}`, SOON_MS).data?.body.items ?? [];
+  const runs =
+    useApi<Page<ListedRun>>(`/v1/runs${query({ job: name, limit: 100 })}`, FAST_POLL_MS).data?.body.items ?? [];
   const executions =
-    useApi<readonly Execution[]>(`${path}/executions${query({ _end: 100, output_size_limit: 1 })}`, SOON_MS).data
+    useApi<readonly Execution[]>(`${path}/executions${query({ _end: 100, output_size_limit: 1 })}`, FAST_POLL_MS).data
       ?.body ?? [];
 
   if (name === EXEC_JOB) return <Redirect to={`/runs${query({ job: name })}`} replace />;
@@ -58,27 +59,27 @@ export function JobPage({ name }: { readonly name: string }) {
         <Versions job={name} zone={zone} />
       </>
     );
-  if (job === undefined) return <Head title={name} />;
+  if (job === undefined) return <PageHeader title={name} />;
   return (
     <>
-      <Head title={job.displayname === '' ? name : job.displayname} tab={name} actions={<JobActions job={job} />}>
+      <PageHeader title={job.displayname === '' ? name : job.displayname} tab={name} actions={<JobActions job={job} />}>
         {job.displayname !== '' && <p className="mono soft">{name}</p>}
         {job.quarantine !== undefined && (
           <p role="alert">
             <b>Quarantined.</b> {quarantineText(job.quarantine, zone)} <ReleaseButton job={name} />
           </p>
         )}
-        {isScheduled && <When job={job} preview={preview} delayed={delayed.data?.body.items[0]} />}
+        {isScheduled && <ScheduleSummary job={job} preview={preview} delayed={delayed.data?.body.items[0]} />}
         {parents.length > 0 && (!isScheduled || job.waiting_since != null) && <WhyNow job={name} zone={zone} />}
         <Labels job={job} />
-      </Head>
-      <ScoreCard isNamed={false} jobs={[name]} zone={zone} span={spanFor(intervalOf(preview))} />
-      <ChainCard name={name} />
+      </PageHeader>
+      <TimelineCard isNamed={false} jobs={[name]} zone={zone} span={spanFor(intervalOf(preview))} />
+      <DependenciesCard name={name} />
       <div className="cols">
         <History job={name} isExplained={!isScheduled} line={line} runs={runs} executions={executions} zone={zone} />
         <div className="side">
           <Durations runs={runs} />
-          <WhatItDoes job={job} />
+          <JobSummary job={job} />
           <Versions job={name} zone={zone} />
         </div>
       </div>
@@ -91,7 +92,7 @@ function intervalOf(preview: Preview | undefined): number {
   return first === undefined || second === undefined ? HOUR_MS : Date.parse(second.utc) - Date.parse(first.utc);
 }
 
-interface WhenProps {
+interface ScheduleSummaryProps {
   readonly job: Job;
   readonly preview: Preview | undefined;
   /** The job's next delayed run. */
@@ -99,16 +100,17 @@ interface WhenProps {
 }
 
 /** Describes the schedule and lists the next run times. */
-function When({ job, preview, delayed }: WhenProps) {
+function ScheduleSummary({ job, preview, delayed }: ScheduleSummaryProps) {
   const zone = useZone(job.zone);
   if (preview === undefined) return <p>&nbsp;</p>;
   // Use the schedule's zone, as the description does.
   const times = preview.times.map(({ utc }) => utc);
-  const [next, ...later] = times.map((at) => clock(at, preview.zone, precisionOf(times)));
+  const [next, ...later] = times.map((at) => formatTime(at, preview.zone, precisionOf(times)));
   const [first = ''] = times;
-  const own = next === undefined || isSameClock(first, zone, preview.zone) ? '' : ` (${clock(first, zone)} ${zone})`;
+  const own =
+    next === undefined || isSameOffset(first, zone, preview.zone) ? '' : ` (${formatTime(first, zone)} ${zone})`;
   // Some cron expressions have descriptions that are too long to show.
-  const meaning = preview.meaning.length > MEANING_MAX ? `Schedule: ${preview.schedule}` : capital(preview.meaning);
+  const meaning = preview.meaning.length > MEANING_MAX ? `Schedule: ${preview.schedule}` : capitalize(preview.meaning);
   return (
     <p>
       {meaning}, {preview.zone}.{' '}
@@ -118,7 +120,7 @@ function When({ job, preview, delayed }: WhenProps) {
         <b>{pauseOf(job.paused, zone)}.</b>
       ) : next === undefined && delayed?.begins_at != null ? (
         <>
-          Next: <b>{clock(delayed.begins_at, zone)}</b>, a{' '}
+          Next: <b>{formatTime(delayed.begins_at, zone)}</b>, a{' '}
           <Link href={`/runs${query({ job: job.name, state: 'delayed' })}`}>delayed run</Link>.
         </>
       ) : next === undefined ? (
@@ -135,11 +137,11 @@ function When({ job, preview, delayed }: WhenProps) {
 }
 
 function pauseOf(pause: NonNullable<Job['paused']>, zone: string): string {
-  return `Paused${withWhom(pause.label)}${pause.by === undefined ? '' : ` by ${pause.by}`} ${endOfPause(pause, zone)}`;
+  return `Paused${pauseScope(pause.label)}${pause.by === undefined ? '' : ` by ${pause.by}`} ${endOfPause(pause, zone)}`;
 }
 
 /** `label` is undefined if only this job is paused, and null if all jobs are. */
-function withWhom(label: string | null | undefined): string {
+function pauseScope(label: string | null | undefined): string {
   if (label === undefined) return '';
   return label === null ? ' (all jobs)' : ` (all jobs with ${label})`;
 }

@@ -2,23 +2,23 @@
 import { useState } from 'react';
 import { Link } from 'wouter';
 import type { Job, ScoreLine } from '../../src/api/rows/job-answers.ts';
-import { PARENT_WORDS } from '../../src/jobs/outcome-words.ts';
-import { startText } from '../../src/jobs/parents-first.ts';
-import { useAddress } from '../address.ts';
-import { part, query } from '../api.ts';
+import { PARENT_STATUS_SUFFIXES } from '../../src/jobs/outcome-words.ts';
+import { describeTriggers } from '../../src/jobs/parents-first.ts';
+import { useUrlState } from '../address.ts';
+import { encodeSegment, query } from '../api.ts';
 import { isPaused, isTime } from '../api-types.ts';
-import { SOON_MS, useApi } from '../data.ts';
-import { useIsLed } from '../health.ts';
+import { FAST_POLL_MS, useApi } from '../data.ts';
+import { useHasLeader } from '../health.ts';
 import { EXEC_JOB, useJobs } from '../jobs.ts';
 import { Allowed } from '../parts/allowed.tsx';
-import { Head, Problem } from '../parts/card.tsx';
+import { ErrorMessage, PageHeader } from '../parts/card.tsx';
 import { Choice } from '../parts/choice.tsx';
-import { JobOrders } from '../parts/job-orders.tsx';
+import { BulkActions } from '../parts/job-orders.tsx';
 import { NewJob, NoJobs } from '../parts/no-jobs.tsx';
 import { Strip } from '../parts/strip.tsx';
-import { useStill } from '../still.ts';
-import { clock, fromNow, untilNext, useNow, useSettled, useZone } from '../time.ts';
-import { count, waitingWords } from '../words.ts';
+import { useFrozenOnHover } from '../still.ts';
+import { formatTime, fromNow, untilNext, useDebounced, useNow, useZone } from '../time.ts';
+import { count, queuedText } from '../words.ts';
 
 const PER_PAGE = 50;
 const STRIP = 30;
@@ -32,22 +32,22 @@ const STATES = [
   ['untriggered', 'Never ran'],
 ] as const;
 
-const HELD = [
+const STATE_FILTERS = [
   ['paused', 'Paused'],
   ['disabled', 'Disabled'],
 ] as const;
 
-const ORDERS = [
+const SORT_ORDERS = [
   ['', 'Sort by name'],
   ['next', 'Sort by next run'],
   ['last_error', 'Sort by last failure'],
 ] as const;
 
 export function JobsPage() {
-  const [read, write] = useAddress();
-  const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set());
+  const [read, write] = useUrlState();
+  const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
   const page = Math.max(0, Number(read('page') || 1) - 1) || 0;
-  const [text, status, label, sort] = [useSettled(read('q')), read('status'), read('label'), read('sort')];
+  const [text, status, label, sort] = [useDebounced(read('q')), read('status'), read('label'), read('sort')];
   const [key = '', value] = label.split(/=(.*)/s);
   const found = useJobs(
     {
@@ -61,31 +61,35 @@ export function JobsPage() {
       _start: page * PER_PAGE,
       _end: (page + 1) * PER_PAGE,
     },
-    SOON_MS,
+    FAST_POLL_MS,
   );
-  const hasLeader = useIsLed();
-  const [{ jobs, seen }, hold] = useStill({ jobs: found.jobs, seen: { atMs: found.atMs, hasLeader } }, found.question);
+  const hasLeader = useHasLeader();
+  const [{ jobs, seen }, hold] = useFrozenOnHover(
+    { jobs: found.jobs, seen: { atMs: found.atMs, hasLeader } },
+    found.question,
+  );
   const names = jobs.map(({ name }) => name);
   const score = useApi<readonly ScoreLine[]>(
     names.length === 0 ? null : `/v1/score${query({ jobs: names.join(','), from: 0, limit: STRIP })}`,
-    SOON_MS,
+    FAST_POLL_MS,
   );
   const lines = new Map(score.data?.body.map((line) => [line.job, line]));
   const { total = 0 } = found;
   const isKnown = found.total !== undefined;
-  const isFiltered = text !== '' || status !== '' || label !== '' || HELD.some(([field]) => read(field) !== '');
+  const isFiltered =
+    text !== '' || status !== '' || label !== '' || STATE_FILTERS.some(([field]) => read(field) !== '');
   const choose = (some: readonly string[], isChosen: boolean) =>
-    setChosen(new Set([...[...chosen].filter((name) => !some.includes(name)), ...(isChosen ? some : [])]));
+    setSelected(new Set([...[...selected].filter((name) => !some.includes(name)), ...(isChosen ? some : [])]));
 
   if (isKnown && total === 0 && !isFiltered) return <NoJobs />;
   return (
     <>
-      <Head
+      <PageHeader
         title={isKnown ? `${count(total, 'job')}${isFiltered ? ' found' : ''}` : 'Jobs'}
         tab="Jobs"
         actions={<NewJob />}
       />
-      <Problem error={found.error} />
+      <ErrorMessage error={found.error} />
       <div className="filters">
         <input
           type="search"
@@ -95,7 +99,7 @@ export function JobsPage() {
           onChange={({ target }) => write('q', target.value)}
         />
         <Choice label="Last outcome" values={STATES} value={status} onChange={(next) => write('status', next)} />
-        {HELD.map(([field, words]) => (
+        {STATE_FILTERS.map(([field, words]) => (
           <button
             key={field}
             type="button"
@@ -111,14 +115,14 @@ export function JobsPage() {
           </button>
         )}
         <select aria-label="Sort order" value={sort} onChange={({ target }) => write('sort', target.value)}>
-          {ORDERS.map(([name, words]) => (
+          {SORT_ORDERS.map(([name, words]) => (
             <option key={name} value={name}>
               {words}
             </option>
           ))}
         </select>
       </div>
-      <JobOrders names={[...chosen]} shown={names} onChoose={(next) => setChosen(new Set(next))} />
+      <BulkActions names={[...selected]} shown={names} onChoose={(next) => setSelected(new Set(next))} />
       <section className="card" {...hold}>
         <table className="jobs">
           <thead>
@@ -128,7 +132,7 @@ export function JobsPage() {
                   <input
                     type="checkbox"
                     aria-label="Select all jobs on this page"
-                    checked={names.length > 0 && names.every((name) => chosen.has(name))}
+                    checked={names.length > 0 && names.every((name) => selected.has(name))}
                     onChange={({ target }) => choose(names, target.checked)}
                   />
                 </Allowed>
@@ -147,7 +151,7 @@ export function JobsPage() {
                 job={job}
                 line={lines.get(job.name)}
                 seen={seen}
-                isChosen={chosen.has(job.name)}
+                isChosen={selected.has(job.name)}
                 onChoose={choose}
               />
             ))}
@@ -155,7 +159,7 @@ export function JobsPage() {
         </table>
         {isKnown && total === 0 && <p className="soft none">No matching jobs</p>}
         {found.lines > PER_PAGE && (
-          <Pages page={page} total={found.lines} onTurn={(next) => write('page', String(next + 1))} />
+          <Pagination page={page} total={found.lines} onTurn={(next) => write('page', String(next + 1))} />
         )}
       </section>
       {found.hasExec && (
@@ -168,7 +172,7 @@ export function JobsPage() {
   );
 }
 
-function Pages(props: { readonly page: number; readonly total: number; readonly onTurn: (page: number) => void }) {
+function Pagination(props: { readonly page: number; readonly total: number; readonly onTurn: (page: number) => void }) {
   const { page, total, onTurn } = props;
   return (
     <div className="pages">
@@ -198,10 +202,10 @@ function Row(props: {
   const zone = useZone(job.zone);
   const nowMs = useNow();
   const last = [job.last_success, job.last_error].filter(isTime).sort().at(-1);
-  const isHeld = job.disabled || isPaused(job);
-  const waits = waitingWords(job, nowMs);
+  const isSuspended = job.disabled || isPaused(job);
+  const waits = queuedText(job, nowMs);
   return (
-    <tr className={isHeld ? 'off' : ''}>
+    <tr className={isSuspended ? 'off' : ''}>
       <td>
         <Allowed to="run">
           <input
@@ -213,22 +217,22 @@ function Row(props: {
         </Allowed>
       </td>
       <td className="key">
-        <Link href={`/jobs/${part(job.name)}`}>{job.name}</Link>
+        <Link href={`/jobs/${encodeSegment(job.name)}`}>{job.name}</Link>
         {job.displayname !== '' && <small>{job.displayname}</small>}
       </td>
-      <td className="when mono">{startText(job)}</td>
+      <td className="when mono">{describeTriggers(job)}</td>
       <td className="outcomes">{line !== undefined && <Strip line={line} zone={zone} />}</td>
       <td className="last soft">
         {last === undefined ? (
           'never'
         ) : (
-          <time title={`${clock(last, zone, 'second')}, ${zone}`}>{fromNow(last, nowMs)}</time>
+          <time title={`${formatTime(last, zone, 'second')}, ${zone}`}>{fromNow(last, nowMs)}</time>
         )}
       </td>
       <td className="num soft">
         {job.quarantine !== undefined ? (
           <b>quarantined</b>
-        ) : isHeld ? (
+        ) : isSuspended ? (
           job.disabled ? (
             'disabled'
           ) : (
@@ -236,10 +240,10 @@ function Row(props: {
           )
         ) : waits !== undefined ? (
           <Link href={`/runs${query({ job: job.name, state: 'pending,running' })}`}>{waits}</Link>
-        ) : job.parent_status !== null && job.parent_status in PARENT_WORDS ? (
+        ) : job.parent_status !== null && job.parent_status in PARENT_STATUS_SUFFIXES ? (
           (PARENTS[job.parent_status] ?? 'parent failed')
         ) : isTime(job.next) ? (
-          <time title={`${clock(job.next, zone, 'second')}, ${zone}`}>{untilNext(job.next, nowMs, seen)}</time>
+          <time title={`${formatTime(job.next, zone, 'second')}, ${zone}`}>{untilNext(job.next, nowMs, seen)}</time>
         ) : (
           '–'
         )}

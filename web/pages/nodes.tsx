@@ -1,45 +1,47 @@
 /** The nodes page: status, load and draining. */
 import { Link } from 'wouter';
 import type { Member } from '../../src/api/rows/cluster-answers.ts';
-import { moreExecutors } from '../../src/jobs/node-executors.ts';
-import { part, query } from '../api.ts';
-import { SOON_MS, useApi, useOrders } from '../data.ts';
-import { useIsLed } from '../health.ts';
-import { say } from '../notices.ts';
-import type { Kind } from '../outcome.ts';
-import { Head, Problem } from '../parts/card.tsx';
-import { State } from '../parts/mark.tsx';
-import { useRights } from '../rights.ts';
+import { extraExecutors } from '../../src/jobs/node-executors.ts';
+import { encodeSegment, query } from '../api.ts';
+import { FAST_POLL_MS, useApi, useWrites } from '../data.ts';
+import { useHasLeader } from '../health.ts';
+import { showToast } from '../notices.ts';
+import type { Status } from '../outcome.ts';
+import { ErrorMessage, PageHeader } from '../parts/card.tsx';
+import { StatusLabel } from '../parts/mark.tsx';
+import { usePermissions } from '../rights.ts';
 import { count } from '../words.ts';
 
 /** Built-in tags, which are shown separately. */
-const OWN_TAGS = new Set(['server', 'version']);
+const BUILT_IN_TAGS = new Set(['server', 'version']);
 
 export function NodesPage() {
-  const found = useApi<readonly Member[]>('/v1/members', SOON_MS);
+  const found = useApi<readonly Member[]>('/v1/members', FAST_POLL_MS);
   // List unreachable nodes first.
-  const members = (found.data?.body ?? []).toSorted((one, other) => Number(isAway(other)) - Number(isAway(one)));
-  const hasLeader = useIsLed();
-  const orders = useOrders();
-  const { caller, may, isLimited } = useRights();
+  const members = (found.data?.body ?? []).toSorted(
+    (one, other) => Number(isUnreachable(other)) - Number(isUnreachable(one)),
+  );
+  const hasLeader = useHasLeader();
+  const writes = useWrites();
+  const { caller, may, isLimited } = usePermissions();
   // A scoped token may drain only the nodes dedicated to its jobs.
   const own = isLimited ? caller?.nodes : {};
   const mayDrain = ({ Tags: tags }: Member) =>
     may('node-drain') && own !== undefined && Object.entries(own).every(([tag, value]) => tags[tag] === value);
   const drain = ({ Name: name, is_drained: isDrained }: Member) => {
-    const news = isDrained
+    const message = isDrained
       ? `${name} is accepting runs again.`
       : `${name} is drained. It accepts no new runs, and running attempts continue.`;
-    orders.mutate([{ method: 'POST', path: `/v1/nodes/${part(name)}/${isDrained ? 'undrain' : 'drain'}` }], {
-      onSuccess: () => say(news),
+    writes.mutate([{ method: 'POST', path: `/v1/nodes/${encodeSegment(name)}/${isDrained ? 'undrain' : 'drain'}` }], {
+      onSuccess: () => showToast(message),
     });
   };
   return (
     <>
-      <Head title={hasLeader ? headlineOf(members) : 'Node status unknown'} tab="Nodes">
+      <PageHeader title={hasLeader ? headlineOf(members) : 'Node status unknown'} tab="Nodes">
         <p>{hasLeader ? describe(members) : 'The cluster has no leader. This is the last known status.'}</p>
-        <Problem error={orders.error ?? found.error} />
-      </Head>
+        <ErrorMessage error={writes.error ?? found.error} />
+      </PageHeader>
       <section className="card">
         <table className="nodes">
           <thead>
@@ -57,7 +59,7 @@ export function NodesPage() {
                 <td className="key">
                   <Link href={`/runs${query({ node: member.Name })}`}>{member.Name}</Link>
                   <small>
-                    <State kind={hasLeader ? stateOf(member) : 'next'}>{wordsOf(member)}</State>
+                    <StatusLabel kind={hasLeader ? stateOf(member) : 'next'}>{statusLabel(member)}</StatusLabel>
                   </small>
                 </td>
                 <td className="load">
@@ -66,7 +68,7 @@ export function NodesPage() {
                 <td className="tags">
                   <span className="pills">
                     {Object.entries(member.Tags)
-                      .filter(([name]) => !OWN_TAGS.has(name))
+                      .filter(([name]) => !BUILT_IN_TAGS.has(name))
                       .map(([name, value]) => (
                         <span key={name}>
                           {name}={value}
@@ -81,7 +83,7 @@ export function NodesPage() {
                     <button
                       type="button"
                       className="small"
-                      disabled={orders.isDisabled}
+                      disabled={writes.isDisabled}
                       aria-label={`${member.is_drained ? 'Undrain' : 'Drain'} ${member.Name}`}
                       onClick={() => drain(member)}
                     >
@@ -100,7 +102,7 @@ export function NodesPage() {
 
 /** Lists only executors that not every node has. Older servers report none. */
 function Executors({ member: { executors = [] } }: { readonly member: Partial<Member> }) {
-  const more = moreExecutors(executors);
+  const more = extraExecutors(executors);
   return more.length === 0 ? null : <small className="soft">additional executors: {more.join(', ')}</small>;
 }
 
@@ -116,16 +118,16 @@ function Load({ member: { slots, slots_used: used } }: { readonly member: Member
   );
 }
 
-function isAway({ statusText }: Member): boolean {
+function isUnreachable({ statusText }: Member): boolean {
   return statusText === 'failed';
 }
 
-function stateOf({ statusText, is_drained: isDrained }: Member): Kind {
+function stateOf({ statusText, is_drained: isDrained }: Member): Status {
   if (statusText === 'failed') return 'bad';
   return statusText === 'left' || isDrained ? 'skip' : 'ok';
 }
 
-function wordsOf(member: Member): string {
+function statusLabel(member: Member): string {
   const { statusText, is_drained: isDrained, drained_by: by, is_server: isServer, is_leader: isLeader } = member;
   const what = isLeader ? 'leader' : isServer ? 'server' : 'agent';
   if (statusText === 'failed') return `${what}, unreachable`;
@@ -135,9 +137,11 @@ function wordsOf(member: Member): string {
 
 function headlineOf(members: readonly Member[]): string {
   if (members.length === 0) return 'Nodes';
-  const away = members.filter(isAway);
-  if (away.length === 0) return 'All nodes online';
-  return away.length === 1 ? `${away[0]?.Name} is unreachable` : `${away.length} nodes are unreachable`;
+  const unreachable = members.filter(isUnreachable);
+  if (unreachable.length === 0) return 'All nodes online';
+  return unreachable.length === 1
+    ? `${unreachable[0]?.Name} is unreachable`
+    : `${unreachable.length} nodes are unreachable`;
 }
 
 function describe(members: readonly Member[]): string {

@@ -5,27 +5,27 @@ import type { Cluster, Member } from '../../src/api/rows/cluster-answers.ts';
 import type { Failures } from '../../src/api/rows/run-answers.ts';
 import { query } from '../api.ts';
 import { isPaused } from '../api-types.ts';
-import { useApi, useOrders, useStaleness } from '../data.ts';
-import { isMended, sinceWords, useFailures, useSince } from '../failures.ts';
+import { useApi, useStaleness, useWrites } from '../data.ts';
+import { formatSince, hasRecovered, useFailures, useSince } from '../failures.ts';
 import { describeCluster, headline } from '../health.ts';
 import { EXEC_JOB, useJobs } from '../jobs.ts';
-import { say } from '../notices.ts';
-import { Head, Problem } from '../parts/card.tsx';
-import { lateOnes, NeedsCard } from '../parts/needs.tsx';
+import { showToast } from '../notices.ts';
+import { ErrorMessage, PageHeader } from '../parts/card.tsx';
+import { AttentionCard, lateJobs } from '../parts/needs.tsx';
 import { NewJob, NoJobs } from '../parts/no-jobs.tsx';
 import { PauseDialog } from '../parts/pause-dialog.tsx';
 import { RunningCard } from '../parts/running.tsx';
-import { ScoreCard, useLines } from '../parts/score-card.tsx';
+import { TimelineCard, useTimelineRows } from '../parts/score-card.tsx';
 import { SinceChoice } from '../parts/since.tsx';
 import { StartsCard } from '../parts/starts.tsx';
-import { useRights } from '../rights.ts';
+import { usePermissions } from '../rights.ts';
 import { useZone } from '../time.ts';
 import { useWaiting } from '../waiting.ts';
 import { count, endOfPause } from '../words.ts';
 
 const LINES_MAX = 12;
 /** How often the jobs in the timeline are reselected. */
-const CHOICE_MS = 60_000;
+const RESELECT_MS = 60_000;
 const SPAN = '1h';
 
 export function OverviewPage() {
@@ -36,21 +36,21 @@ export function OverviewPage() {
   const cluster = useApi<Cluster>('/v1/cluster').data?.body;
   const isStale = useStaleness() !== null;
   const members = useApi<readonly Member[]>('/v1/members').data?.body;
-  const soon = useJobs({ _sort: 'next', _end: LINES_MAX }, CHOICE_MS);
+  const soon = useJobs({ _sort: 'next', _end: LINES_MAX }, RESELECT_MS);
   const names = useMemo(() => {
     const failing = (failures?.items ?? []).filter((item) => item.is_lasting && item.job !== EXEC_JOB);
     const all = [...failing.slice(0, LINES_MAX / 2).map(({ job }) => job), ...soon.jobs.map(({ name }) => name)];
     return [...new Set(all)].slice(0, LINES_MAX).sort();
   }, [failures, soon.jobs]);
-  const late = lateOnes(useLines(names, SPAN), failures?.items ?? []);
+  const late = lateJobs(useTimelineRows(names, SPAN), failures?.items ?? []);
   const waiting = useWaiting(failures?.items ?? []);
-  const heldJobs = useJobs({ paused: 'true', _end: 1 }).total ?? 0;
+  const pausedJobs = useJobs({ paused: 'true', _end: 1 }).total ?? 0;
   const paused = soon.jobs.find((job) => isPaused(job) && job.paused?.label === null)?.paused;
 
   if (soon.total === 0) return <NoJobs />;
   return (
     <>
-      <Head
+      <PageHeader
         title={
           paused
             ? 'All jobs are paused.'
@@ -58,7 +58,7 @@ export function OverviewPage() {
                 cluster,
                 failures && {
                   ...countsOf(failures, late.length + waiting.length),
-                  since: sinceWords(since, zone),
+                  since: formatSince(since, zone),
                 },
                 isStale,
               )
@@ -72,20 +72,20 @@ export function OverviewPage() {
             {paused.by && ` Paused by ${paused.by}.`}
           </p>
         )}
-        {!paused && heldJobs > 0 && (
+        {!paused && pausedJobs > 0 && (
           <p>
-            <Link href="/jobs?paused=true">{count(heldJobs, 'job is', 'jobs are')} paused</Link>
+            <Link href="/jobs?paused=true">{count(pausedJobs, 'job is', 'jobs are')} paused</Link>
           </p>
         )}
         <p>{cluster !== undefined && members !== undefined ? describeCluster(cluster, members) : '\u00a0'}</p>
-      </Head>
+      </PageHeader>
       <div className="cols needs-first">
         <div>
-          <ScoreCard jobs={names} nexts={soon.nexts} zone={zone} span={SPAN} />
+          <TimelineCard jobs={names} nexts={soon.nexts} zone={zone} span={SPAN} />
           <StartsCard zone={zone} span={SPAN} hasPast />
         </div>
         <div>
-          <NeedsCard
+          <AttentionCard
             failures={failures}
             error={found.error}
             late={late}
@@ -104,16 +104,16 @@ export function OverviewPage() {
 function countsOf({ items }: Failures, others: number) {
   const lasting = items.filter((item) => item.is_lasting);
   const taken = lasting.filter((item) => item.taken !== undefined).length;
-  return { needs: lasting.length - taken + others, taken, over: items.filter(isMended).length };
+  return { needs: lasting.length - taken + others, taken, over: items.filter(hasRecovered).length };
 }
 
 function Actions({ isPaused: isHeld }: { readonly isPaused: boolean }) {
-  const orders = useOrders();
-  const { may, isLimited } = useRights();
+  const writes = useWrites();
+  const { may, isLimited } = usePermissions();
   const [isAsking, setIsAsking] = useState(false);
-  const give = (path: string, news: string) => {
+  const submit = (path: string, message: string) => {
     setIsAsking(false);
-    orders.mutate([{ method: 'POST', path }], { onSuccess: () => say(news) });
+    writes.mutate([{ method: 'POST', path }], { onSuccess: () => showToast(message) });
   };
   return (
     <>
@@ -122,23 +122,23 @@ function Actions({ isPaused: isHeld }: { readonly isPaused: boolean }) {
         (isHeld ? (
           <button
             type="button"
-            disabled={orders.isDisabled}
-            onClick={() => give('/v1/resume?all=true', 'The pause on all jobs was lifted.')}
+            disabled={writes.isDisabled}
+            onClick={() => submit('/v1/resume?all=true', 'The pause on all jobs was lifted.')}
           >
             Resume all
           </button>
         ) : (
-          <button type="button" disabled={orders.isDisabled} onClick={() => setIsAsking(true)}>
+          <button type="button" disabled={writes.isDisabled} onClick={() => setIsAsking(true)}>
             Pause all …
           </button>
         ))}
       <NewJob />
-      <Problem error={orders.error} />
+      <ErrorMessage error={writes.error} />
       {isAsking && (
         <PauseDialog
           what="all jobs"
           onNo={() => setIsAsking(false)}
-          onPause={(fields) => give(`/v1/pause${query({ all: 'true', ...fields })}`, 'All jobs are paused.')}
+          onPause={(fields) => submit(`/v1/pause${query({ all: 'true', ...fields })}`, 'All jobs are paused.')}
         />
       )}
     </>

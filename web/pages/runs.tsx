@@ -1,27 +1,27 @@
 /** The run list: active runs first, then the most recently finished. */
 import { Link } from 'wouter';
 import type { ListedRun } from '../../src/api/rows/run-answers.ts';
-import { useAddress } from '../address.ts';
-import { part, query } from '../api.ts';
-import { askOn, type Page, SOON_MS, useApi, useOrders } from '../data.ts';
-import { nameOf } from '../jobs.ts';
-import { CAUSES, kindOfRun, timeOfRun, waitOf, wordOfRun } from '../outcome.ts';
-import { Head, Problem } from '../parts/card.tsx';
+import { useUrlState } from '../address.ts';
+import { encodeSegment, query } from '../api.ts';
+import { FAST_POLL_MS, type Page, pagedLoader, useApi, useWrites } from '../data.ts';
+import { displayNameOf } from '../jobs.ts';
+import { CAUSES, labelOfRun, statusOfRun, timeOfRun, waitReasonOf } from '../outcome.ts';
+import { ErrorMessage, PageHeader } from '../parts/card.tsx';
 import { Choice } from '../parts/choice.tsx';
-import { State } from '../parts/mark.tsx';
-import { useRights } from '../rights.ts';
-import { useStill } from '../still.ts';
+import { StatusLabel } from '../parts/mark.tsx';
+import { usePermissions } from '../rights.ts';
+import { useFrozenOnHover } from '../still.ts';
 import {
-  clock,
   duration,
-  headOfTimes,
+  formatTime,
   instantOf,
   isInstant,
   localOf,
   type Precision,
   precisionOf,
+  timeColumnLabel,
+  useDebounced,
   useNow,
-  useSettled,
   useZone,
 } from '../time.ts';
 
@@ -30,9 +30,9 @@ const PAGES_MAX = 20;
 
 const OPEN = 'pending,running';
 /** State filters that offer a replay. */
-const AGAIN: ReadonlySet<string> = new Set(['failed,partially-failed', 'missed']);
+const REPLAYABLE: ReadonlySet<string> = new Set(['failed,partially-failed', 'missed']);
 /** Per request. */
-const AGAIN_MAX = 1_000;
+const REPLAY_MAX = 1_000;
 
 const STATES = [
   ['', 'All'],
@@ -51,28 +51,31 @@ const GROUPS = [
 
 export function RunsPage() {
   const zone = useZone();
-  const [read, write] = useAddress();
+  const [read, write] = useUrlState();
   const pages = Math.min(PAGES_MAX, Number(read('page')) || 1);
   const limit = pages * PER_PAGE;
-  const [state, job, node, group] = [read('state'), read('job'), useSettled(read('node')), read('group')];
-  const [q, key, since, until] = [useSettled(read('q')), useSettled(read('key')), read('from'), read('until')];
+  const [state, job, node, group] = [read('state'), read('job'), useDebounced(read('node')), read('group')];
+  const [q, key, since, until] = [useDebounced(read('q')), useDebounced(read('key')), read('from'), read('until')];
   const filters = { state, job, q, node, key, since, until };
   const path = `/v1/runs${query({ ...filters, group, limit })}`;
-  const found = useApi<Page<ListedRun>>(path, SOON_MS, askOn(limit, pages));
+  const found = useApi<Page<ListedRun>>(path, FAST_POLL_MS, pagedLoader(limit, pages));
   const { items = [], next = null } = found.data?.body ?? {};
-  const [runs, hold] = useStill(items, found.data?.path);
+  const [runs, hold] = useFrozenOnHover(items, found.data?.path);
   const precision = precisionOf(runs.map(timeOfRun));
   const isFiltered = Object.values(filters).some((one) => one !== '');
   const hasMore = pages < PAGES_MAX && (group === '' ? next !== null : items.length === limit);
   return (
     <>
-      <Head title={`Runs of ${job === '' ? 'all jobs' : nameOf(job)}${node === '' ? '' : ` on ${node}`}`} tab="Runs">
+      <PageHeader
+        title={`Runs of ${job === '' ? 'all jobs' : displayNameOf(job)}${node === '' ? '' : ` on ${node}`}`}
+        tab="Runs"
+      >
         {job !== '' && (
           <p>
             <Link href="/runs">Runs of all jobs</Link>
           </p>
         )}
-      </Head>
+      </PageHeader>
       <div className="filters">
         <Choice label="State" values={STATES} value={state} onChange={(value) => write('state', value)} />
         {job === '' && (
@@ -88,11 +91,11 @@ export function RunsPage() {
           <TimeFilter field="until" text="to" zone={zone} />
         </span>
       </div>
-      <Problem error={found.error} />
-      {runs.length > 0 && group === '' && AGAIN.has(state) && (
-        <RunAgain
-          path={`/v1/runs/again${query({ ...filters, limit: Math.min(runs.length, AGAIN_MAX) })}`}
-          count={Math.min(runs.length, AGAIN_MAX)}
+      <ErrorMessage error={found.error} />
+      {runs.length > 0 && group === '' && REPLAYABLE.has(state) && (
+        <ReplayButton
+          path={`/v1/runs/again${query({ ...filters, limit: Math.min(runs.length, REPLAY_MAX) })}`}
+          count={Math.min(runs.length, REPLAY_MAX)}
           onDone={() => write('state', OPEN)}
         />
       )}
@@ -101,7 +104,7 @@ export function RunsPage() {
           <table className="history">
             <thead>
               <tr>
-                <th>{headOfTimes('Scheduled', zone)}</th>
+                <th>{timeColumnLabel('Scheduled', zone)}</th>
                 <th>Job</th>
                 <th>Outcome</th>
                 <th className="wide">Details</th>
@@ -135,33 +138,33 @@ export function RunsPage() {
   );
 }
 
-interface RunAgainProps {
+interface ReplayButtonProps {
   readonly path: string;
   readonly count: number;
   readonly onDone: () => void;
 }
 
 /** Replays the listed runs, each at most once. */
-function RunAgain({ path, count, onDone }: RunAgainProps) {
-  const orders = useOrders();
-  const { may } = useRights();
+function ReplayButton({ path, count, onDone }: ReplayButtonProps) {
+  const writes = useWrites();
+  const { may } = usePermissions();
   if (!may('run-again')) return null;
   return (
     <p>
       <button
         type="button"
-        disabled={orders.isDisabled}
-        onClick={() => orders.mutate([{ method: 'POST', path }], { onSuccess: onDone })}
+        disabled={writes.isDisabled}
+        onClick={() => writes.mutate([{ method: 'POST', path }], { onSuccess: onDone })}
       >
         {count === 1 ? 'Replay this run' : `Replay these ${count} runs`}
       </button>
-      <Problem error={orders.error} />
+      <ErrorMessage error={writes.error} />
     </p>
   );
 }
 
 function Search({ field, text }: { readonly field: string; readonly text: string }) {
-  const [read, write] = useAddress();
+  const [read, write] = useUrlState();
   return (
     <input
       type="search"
@@ -175,7 +178,7 @@ function Search({ field, text }: { readonly field: string; readonly text: string
 
 /** Stores a timestamp in the URL, so that a link means the same in every time zone. */
 function TimeFilter({ field, text, zone }: { readonly field: string; readonly text: string; readonly zone: string }) {
-  const [read, write] = useAddress();
+  const [read, write] = useUrlState();
   const shown = read(field);
   return (
     <label>
@@ -195,7 +198,7 @@ function TimeFilter({ field, text, zone }: { readonly field: string; readonly te
 /** Returns why the run is waiting or why it failed, with its last line of output. */
 function whyOf(run: ListedRun, zone: string): string {
   const { why = '', last_line: line } = run;
-  return line === undefined ? waitOf(run, zone) : `${why}: ${line}`;
+  return line === undefined ? waitReasonOf(run, zone) : `${why}: ${line}`;
 }
 
 interface RowProps {
@@ -215,13 +218,17 @@ function Row({ run, precision, isOfMany }: RowProps) {
   return (
     <tr>
       <td className="time">
-        <Link href={`/jobs/${part(run.job)}/runs/${part(run.id)}`}>{clock(timeOfRun(run), zone, precision)}</Link>
+        <Link href={`/jobs/${encodeSegment(run.job)}/runs/${encodeSegment(run.id)}`}>
+          {formatTime(timeOfRun(run), zone, precision)}
+        </Link>
       </td>
       <td className="key">
-        <Link href={isOfMany ? `/runs${query({ job: run.job })}` : `/jobs/${part(run.job)}`}>{nameOf(run.job)}</Link>
+        <Link href={isOfMany ? `/runs${query({ job: run.job })}` : `/jobs/${encodeSegment(run.job)}`}>
+          {displayNameOf(run.job)}
+        </Link>
       </td>
       <td>
-        <State kind={kindOfRun(run.state)}>{wordOfRun(run.state)}</State>
+        <StatusLabel kind={statusOfRun(run.state)}>{labelOfRun(run.state)}</StatusLabel>
       </td>
       <td className={`soft why${why === '' ? '' : ' said'}`}>
         {[first, others.length > 0 ? `and ${others.length} more` : '', CAUSES[run.cause], why]
@@ -229,7 +236,7 @@ function Row({ run, precision, isOfMany }: RowProps) {
           .join(', ')}
       </td>
       <td className="num soft">{tookMs === null ? '' : duration(Math.max(0, tookMs))}</td>
-      <td className="num soft ended">{run.finished_at === null ? '' : clock(run.finished_at, zone)}</td>
+      <td className="num soft ended">{run.finished_at === null ? '' : formatTime(run.finished_at, zone)}</td>
     </tr>
   );
 }

@@ -3,52 +3,61 @@ import { useMemo } from 'react';
 import { Link } from 'wouter';
 import type { ScoreLine } from '../../src/api/rows/job-answers.ts';
 import type { ListedRun } from '../../src/api/rows/run-answers.ts';
-import { part, query } from '../api.ts';
+import { encodeSegment, query } from '../api.ts';
 import { isTime } from '../api-types.ts';
-import { type Page, SOON_MS, useApi } from '../data.ts';
-import { useIsLed } from '../health.ts';
+import { FAST_POLL_MS, type Page, useApi } from '../data.ts';
+import { useHasLeader } from '../health.ts';
 import { useJobs } from '../jobs.ts';
-import { Card, Head } from '../parts/card.tsx';
+import { Card, PageHeader } from '../parts/card.tsx';
 import { NoJobs } from '../parts/no-jobs.tsx';
-import { ScoreCard } from '../parts/score-card.tsx';
+import { TimelineCard } from '../parts/score-card.tsx';
 import { StartsCard } from '../parts/starts.tsx';
-import { useStill } from '../still.ts';
-import { clock, clockAndZone, fromNow, isMine, precisionOf, untilNext, useNow, useZone } from '../time.ts';
+import { useFrozenOnHover } from '../still.ts';
+import {
+  formatTime,
+  formatTimeWithZone,
+  fromNow,
+  isLocalOffset,
+  precisionOf,
+  untilNext,
+  useNow,
+  useZone,
+} from '../time.ts';
 import { count } from '../words.ts';
 
 const JOBS_MAX = 30;
 const TIMES_MAX = 25;
 /** The number of times fetched per job, and of delayed runs fetched in total. */
-const KNOWN_MAX = 20;
-const CHOICE_MS = 30_000;
+const FETCHED_MAX = 20;
+const RESELECT_MS = 30_000;
 const NAMED_MAX = 6;
 const SPAN = '1h';
 
 export function UpcomingPage() {
   const zone = useZone();
   const nowMs = useNow();
-  const soon = useJobs({ _sort: 'next', disabled: 'false', _end: JOBS_MAX }, CHOICE_MS);
+  const soon = useJobs({ _sort: 'next', disabled: 'false', _end: JOBS_MAX }, RESELECT_MS);
   const names = useMemo(() => soon.jobs.filter(({ next }) => isTime(next)).map(({ name }) => name), [soon.jobs]);
-  const to = Math.ceil(nowMs / CHOICE_MS) * CHOICE_MS + 7 * 86_400_000;
+  const to = Math.ceil(nowMs / RESELECT_MS) * RESELECT_MS + 7 * 86_400_000;
   const { data: lines, dataUpdatedAt: atMs } = useApi<readonly ScoreLine[]>(
-    names.length === 0 ? null : `/v1/score${query({ jobs: names.join(','), limit: KNOWN_MAX, to })}`,
-    SOON_MS,
+    names.length === 0 ? null : `/v1/score${query({ jobs: names.join(','), limit: FETCHED_MAX, to })}`,
+    FAST_POLL_MS,
   );
-  const delayed = useApi<Page<ListedRun>>(`/v1/runs${query({ state: 'delayed', limit: KNOWN_MAX })}`, SOON_MS).data
-    ?.body;
-  const hasLeader = useIsLed();
+  const delayed = useApi<Page<ListedRun>>(`/v1/runs${query({ state: 'delayed', limit: FETCHED_MAX })}`, FAST_POLL_MS)
+    .data?.body;
+  const hasLeader = useHasLeader();
   const times = useMemo(() => {
     const planned = (lines?.body ?? []).map(({ job, next }) => next.map((at) => ({ at, job })));
     const later = (delayed?.items ?? []).flatMap(({ job, begins_at: at }) => (at === undefined ? [] : [{ at, job }]));
     return timesOf([...planned, later]).slice(0, TIMES_MAX);
   }, [lines, delayed]);
-  const [{ shown, seen }, hold] = useStill({ shown: times, seen: { atMs, hasLeader } });
+  const [{ shown, seen }, hold] = useFrozenOnHover({ shown: times, seen: { atMs, hasLeader } });
   const precision = precisionOf(shown.map(({ at }) => at));
   const next = times.find(({ at }) => Date.parse(at) > nowMs);
   if (soon.total === 0) return <NoJobs />;
   return (
     <>
-      <Head
+      <PageHeader
         title={
           !hasLeader
             ? 'No runs can start without a leader'
@@ -66,17 +75,17 @@ export function UpcomingPage() {
         <p>
           {next === undefined
             ? 'Scheduled jobs appear here.'
-            : `${hasLeader ? '' : 'Due next: '}${next.jobs.slice(0, 3).join(', ')}, ${clockAndZone(next.at, zone)}.`}
+            : `${hasLeader ? '' : 'Due next: '}${next.jobs.slice(0, 3).join(', ')}, ${formatTimeWithZone(next.at, zone)}.`}
         </p>
-      </Head>
-      <ScoreCard jobs={names.slice(0, 12)} nexts={soon.nexts} zone={zone} span={SPAN} hasPast={false} />
+      </PageHeader>
+      <TimelineCard jobs={names.slice(0, 12)} nexts={soon.nexts} zone={zone} span={SPAN} hasPast={false} />
       <StartsCard zone={zone} span={SPAN} hasPast={false} />
       <Card
         title="Next runs"
         note={
           soon.total === undefined
             ? ''
-            : `${isMine(zone) ? '' : `${zone}, `}for the ${count(names.length, 'job')} due first`
+            : `${isLocalOffset(zone) ? '' : `${zone}, `}for the ${count(names.length, 'job')} due first`
         }
         hold={hold}
       >
@@ -84,12 +93,12 @@ export function UpcomingPage() {
           <tbody>
             {shown.map(({ at, jobs }) => (
               <tr key={at}>
-                <td className="time">{clock(at, zone, precision)}</td>
+                <td className="time">{formatTime(at, zone, precision)}</td>
                 <td className="soft num">{untilNext(at, nowMs, seen)}</td>
                 <td>
                   <span className="pills">
                     {jobs.slice(0, NAMED_MAX).map((job) => (
-                      <Link key={job} href={`/jobs/${part(job)}`}>
+                      <Link key={job} href={`/jobs/${encodeSegment(job)}`}>
                         {job}
                       </Link>
                     ))}
@@ -117,7 +126,7 @@ interface Start {
 
 /** Merges the lists by time, up to the end of the earliest truncated list. */
 function timesOf(lists: readonly (readonly Start[])[]): readonly Time[] {
-  const ends = lists.flatMap((starts) => (starts.length < KNOWN_MAX ? [] : [starts.at(-1)?.at ?? '']));
+  const ends = lists.flatMap((starts) => (starts.length < FETCHED_MAX ? [] : [starts.at(-1)?.at ?? '']));
   const end = ends.sort()[0] ?? '9';
   const jobs = new Map<string, Set<string>>();
   for (const { at, job } of lists.flat()) if (at <= end) jobs.set(at, (jobs.get(at) ?? new Set()).add(job));

@@ -1,8 +1,8 @@
 /** Renders its children only if the user is permitted to perform the operation. */
 import type { ReactNode } from 'react';
-import type { Act } from '../acts.ts';
-import { useRights } from '../rights.ts';
+import type { UiOperation } from '../acts.ts';
+import { usePermissions } from '../rights.ts';
 
-export function Allowed({ to, children }: { readonly to: Act; readonly children: ReactNode }) {
-  return useRights().may(to) ? children : null;
+export function Allowed({ to, children }: { readonly to: UiOperation; readonly children: ReactNode }) {
+  return usePermissions().may(to) ? children : null;
 }

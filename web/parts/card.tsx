@@ -1,13 +1,13 @@
 /** Basic layout components: card, page header, empty state and error message. */
 import { type ReactNode, useEffect } from 'react';
-import { Refusal } from '../api.ts';
-import type { useStill } from '../still.ts';
+import { ApiError } from '../api.ts';
+import type { useFrozenOnHover } from '../still.ts';
 
 export function Card(props: {
   readonly title: string;
   readonly note?: ReactNode;
   /** Hover handlers from `useFrozenOnHover`. */
-  readonly hold?: ReturnType<typeof useStill>[1];
+  readonly hold?: ReturnType<typeof useFrozenOnHover>[1];
   readonly children: ReactNode;
 }) {
   const { title, note, hold, children } = props;
@@ -23,7 +23,7 @@ export function Card(props: {
 }
 
 /** The page header, with a headline and actions. Also sets the document title. */
-export function Head(props: {
+export function PageHeader(props: {
   readonly title: string;
   readonly tab?: string;
   readonly children?: ReactNode;
@@ -44,7 +44,7 @@ export function Head(props: {
   );
 }
 
-export function Empty({ title, children }: { readonly title: string; readonly children?: ReactNode }) {
+export function EmptyState({ title, children }: { readonly title: string; readonly children?: ReactNode }) {
   return (
     <div className="empty">
       <h1>{title}</h1>
@@ -54,9 +54,9 @@ export function Empty({ title, children }: { readonly title: string; readonly ch
 }
 
 /** Shows the error of a failed request, if any. */
-export function Problem({ error }: { readonly error: unknown }) {
+export function ErrorMessage({ error }: { readonly error: unknown }) {
   if (error === null || error === undefined) return null;
-  const text = error instanceof Refusal ? error.message : 'The server did not respond. Try again in a moment.';
+  const text = error instanceof ApiError ? error.message : 'The server did not respond. Try again in a moment.';
   return (
     <p className="fault" role="alert">
       {text}

@@ -2,17 +2,17 @@
 import { useEffect, useRef, useState } from 'react';
 import { Link } from 'wouter';
 import type { Job, ScoreLine } from '../../src/api/rows/job-answers.ts';
-import { afterText, documentStartsBy } from '../../src/jobs/parents-first.ts';
-import { part, query, Refusal } from '../api.ts';
+import { describeDependencies, documentTriggers } from '../../src/jobs/parents-first.ts';
+import { ApiError, encodeSegment, query } from '../api.ts';
 import { isPaused } from '../api-types.ts';
-import { type Arrow, arrowsOf, chainOf, JOBS_MAX } from '../chain.ts';
-import { type Place, placeChain } from '../chain-places.ts';
-import { useApi, useEach } from '../data.ts';
+import { buildGraph, type Edge, edgesOf, JOBS_MAX } from '../chain.ts';
+import { layOutGraph, type Position } from '../chain-places.ts';
+import { useApi, useApiEach } from '../data.ts';
 import { isSame } from '../draft.ts';
-import { notesOf } from '../notes.ts';
+import { markersOf } from '../notes.ts';
 import { count } from '../words.ts';
 import { Card } from './card.tsx';
-import { State } from './mark.tsx';
+import { StatusLabel } from './mark.tsx';
 
 /** The size of a node in px. Must match styles/chain.css. */
 const WIDTH = 176;
@@ -21,33 +21,33 @@ const COLUMN = WIDTH + 70;
 const ROW = HEIGHT + 14;
 
 /** Loads the jobs around `name`, one level at a time. A job that cannot be loaded maps to null. */
-function useChain(name: string) {
-  const [asked, setAsked] = useState<readonly string[]>([name]);
-  const answers = useEach<Job>(asked.map((one) => `/v1/jobs/${part(one)}`));
+function useGraph(name: string) {
+  const [requested, setRequested] = useState<readonly string[]>([name]);
+  const answers = useApiEach<Job>(requested.map((one) => `/v1/jobs/${encodeSegment(one)}`));
   const jobs = new Map<string, Job | null>();
-  for (const [at, one] of asked.entries()) {
+  for (const [at, one] of requested.entries()) {
     const { data, error } = answers[at] ?? {};
     if (data?.body.name === one) jobs.set(one, data.body);
-    else if (error instanceof Refusal) jobs.set(one, null);
+    else if (error instanceof ApiError) jobs.set(one, null);
   }
   const linked = new Map(
     [...jobs].flatMap(([one, job]) =>
-      job === null ? [] : [[one, { startsBy: documentStartsBy(job), children: job.dependent_jobs ?? [] }] as const],
+      job === null ? [] : [[one, { startsBy: documentTriggers(job), children: job.dependent_jobs ?? [] }] as const],
     ),
   );
-  const chain = chainOf(name, linked);
-  if (!isSame(chain.names, asked)) setAsked(chain.names);
+  const chain = buildGraph(name, linked);
+  if (!isSame(chain.names, requested)) setRequested(chain.names);
   const names = chain.names.filter((one) => jobs.has(one));
-  return { jobs, names, arrows: arrowsOf(names, linked), more: chain.more };
+  return { jobs, names, arrows: edgesOf(names, linked), more: chain.more };
 }
 
-export function ChainCard({ name }: { readonly name: string }) {
-  const { jobs, names, arrows, more } = useChain(name);
+export function DependenciesCard({ name }: { readonly name: string }) {
+  const { jobs, names, arrows, more } = useGraph(name);
   const lines = useApi<readonly ScoreLine[]>(
     names.length < 2 ? null : `/v1/score${query({ jobs: names.join(','), from: 0, limit: 1 })}`,
   ).data?.body;
   const box = useRef<HTMLDivElement>(null);
-  const picture = placeChain(names, arrows);
+  const layout = layOutGraph(names, arrows);
   // Centre this job if the graph is larger than the card.
   // biome-ignore lint/correctness/useExhaustiveDependencies: re-centre as more jobs are loaded.
   useEffect(() => {
@@ -67,22 +67,22 @@ export function ChainCard({ name }: { readonly name: string }) {
     >
       <div className="chain" ref={box}>
         <svg
-          width={picture.columns * COLUMN - COLUMN + WIDTH}
-          height={picture.rows * ROW - ROW + HEIGHT}
+          width={layout.columns * COLUMN - COLUMN + WIDTH}
+          height={layout.rows * ROW - ROW + HEIGHT}
           aria-hidden="true"
         >
-          {picture.arrows.map(([arrow, way]) => (
-            <Line key={`${arrow.from} ${arrow.to}`} arrow={arrow} way={way} />
+          {layout.arrows.map(([arrow, way]) => (
+            <EdgePath key={`${arrow.from} ${arrow.to}`} arrow={arrow} way={way} />
           ))}
         </svg>
         <ol>
-          {picture.jobs.map(([one, { column, row }]) => (
+          {layout.jobs.map(([one, { column, row }]) => (
             <li
               key={one}
               style={{ left: column * COLUMN, top: row * ROW }}
               {...(one === name ? { 'aria-current': 'true' } : {})}
             >
-              <ChainJob name={one} job={jobs.get(one) ?? null} line={lines?.find(({ job }) => job === one)} />
+              <GraphJob name={one} job={jobs.get(one) ?? null} line={lines?.find(({ job }) => job === one)} />
             </li>
           ))}
         </ol>
@@ -92,13 +92,13 @@ export function ChainCard({ name }: { readonly name: string }) {
   );
 }
 
-interface ChainJobProps {
+interface GraphJobProps {
   readonly name: string;
   readonly job: Job | null;
   readonly line: ScoreLine | undefined;
 }
 
-function ChainJob({ name, job, line }: ChainJobProps) {
+function GraphJob({ name, job, line }: GraphJobProps) {
   if (job === null)
     return (
       <>
@@ -106,18 +106,18 @@ function ChainJob({ name, job, line }: ChainJobProps) {
         <small>job not found</small>
       </>
     );
-  const last = line && notesOf({ ...line, next: [] }, Date.now()).at(-1);
+  const last = line && markersOf({ ...line, next: [] }, Date.now()).at(-1);
   const held = job.disabled ? ', disabled' : isPaused(job) ? ', paused' : '';
   return (
     <>
-      <Link href={`/jobs/${part(name)}`} title={name}>
+      <Link href={`/jobs/${encodeSegment(name)}`} title={name}>
         {name}
       </Link>
-      <State kind={last?.kind ?? 'next'}>
+      <StatusLabel kind={last?.kind ?? 'next'}>
         {last?.text.replace(/,.*/, '') ?? 'never ran'}
         {held}
-      </State>
-      <small className="after">{afterText(job)}</small>
+      </StatusLabel>
+      <small className="after">{describeDependencies(job)}</small>
     </>
   );
 }
@@ -125,7 +125,7 @@ function ChainJob({ name, job, line }: ChainJobProps) {
 const HEAD = 5;
 const BEND = 35;
 
-function Line({ arrow, way }: { readonly arrow: Arrow; readonly way: readonly Place[] }) {
+function EdgePath({ arrow, way }: { readonly arrow: Edge; readonly way: readonly Position[] }) {
   const [first, ...others] = way.map(({ column, row }) => ({ x: column * COLUMN, y: row * ROW + HEIGHT / 2 }));
   if (first === undefined) return null;
   let { x, y } = { x: first.x + WIDTH, y: first.y };

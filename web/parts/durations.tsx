@@ -1,6 +1,6 @@
 /** A scatter plot of recent run durations. */
 import type { ListedRun } from '../../src/api/rows/run-answers.ts';
-import { kindOfRun } from '../outcome.ts';
+import { statusOfRun } from '../outcome.ts';
 import { duration } from '../time.ts';
 import { Card } from './card.tsx';
 import { Shape } from './mark.tsx';
@@ -33,7 +33,7 @@ export function Durations({ runs }: { readonly runs: readonly ListedRun[] }) {
             <g key={run.id}>
               <title>{duration(tookMs)}</title>
               <Shape
-                kind={kindOfRun(run.state)}
+                kind={statusOfRun(run.state)}
                 x={6 + (at * (width - 12)) / (points.length - 1)}
                 y={y(tookMs)}
                 r={3.6}

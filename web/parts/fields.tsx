@@ -1,7 +1,7 @@
 /** Form inputs bound to fields of the job document, with their validation errors. */
 import { createContext, type ReactNode, useContext, useId, useState } from 'react';
 import type { Check } from '../../src/api/rows/job-answers.ts';
-import type { Fault } from '../api.ts';
+import type { FieldError } from '../api.ts';
 import { type Document, isSame, valueAt } from '../draft.ts';
 import { isWithin } from '../form-fields.ts';
 import { type Format, LINE } from '../formats.ts';
@@ -9,7 +9,7 @@ import { Choice } from './choice.tsx';
 
 export interface FormState {
   readonly document: Document;
-  readonly faults: readonly Fault[];
+  readonly faults: readonly FieldError[];
   /** The schedule preview, or undefined if it is not available. */
   readonly timing: Check | undefined;
   readonly change: (path: string, value: unknown) => void;
@@ -104,7 +104,7 @@ export function ChoiceField({ label, path, values, defaultValue, hint }: ChoiceF
         value={value}
         onChange={(next) => change(path, next === defaultValue ? undefined : next)}
       />
-      <Says path={path} hint={hint} />
+      <FieldMessages path={path} hint={hint} />
     </div>
   );
 }
@@ -123,7 +123,7 @@ export function CheckField({ label, path, hint }: FieldProps) {
         />
         {label}
       </label>
-      <Says id={id} path={path} hint={hint} />
+      <FieldMessages id={id} path={path} hint={hint} />
     </div>
   );
 }
@@ -134,45 +134,51 @@ interface Attributes {
   readonly 'aria-describedby': string;
 }
 
-type Explained = Pick<Fault, 'message' | 'allowed'>;
+type Explained = Pick<FieldError, 'message' | 'allowed'>;
 
 function Field(
   props: FieldProps & { readonly explained?: Explained; readonly children: (attributes: Attributes) => ReactNode },
 ) {
   const { label, path, hint, explained, children } = props;
   const id = useId();
-  const isWrong = useFaults(path).length > 0;
+  const isInvalid = useFieldErrors(path).length > 0;
   return (
     <div className="field">
       <label htmlFor={id}>{label}</label>
-      {children({ id, 'aria-invalid': isWrong, 'aria-describedby': `${id}-says` })}
-      <Says id={`${id}-says`} path={path} hint={hint} {...(explained === undefined ? {} : { explained })} />
+      {children({ id, 'aria-invalid': isInvalid, 'aria-describedby': `${id}-says` })}
+      <FieldMessages id={`${id}-says`} path={path} hint={hint} {...(explained === undefined ? {} : { explained })} />
     </div>
   );
 }
 
 /** Shows a field's validation errors, or its hint if there are none. */
-export function Says(
+export function FieldMessages(
   props: Pick<FieldProps, 'path' | 'hint'> & { readonly id?: string; readonly explained?: Explained },
 ) {
   const { id, path, hint, explained } = props;
-  const faults = useFaults(path);
+  const faults = useFieldErrors(path);
   const shown = explained !== undefined && faults.length > 0 ? [{ field: path, value: null, ...explained }] : faults;
   return (
     <div id={id}>
       {shown.map((fault) => (
-        <FaultText key={fault.field + fault.message} fault={fault} />
+        <FieldErrorText key={fault.field + fault.message} fault={fault} />
       ))}
       {faults.length === 0 && hint !== undefined && <small>{hint}</small>}
     </div>
   );
 }
 
-function useFaults(path: string): readonly Fault[] {
+function useFieldErrors(path: string): readonly FieldError[] {
   return useContext(FormContext).faults.filter(({ field }) => isWithin(field, path));
 }
 
-export function FaultText({ fault: { message, allowed }, name }: { readonly fault: Fault; readonly name?: string }) {
+export function FieldErrorText({
+  fault: { message, allowed },
+  name,
+}: {
+  readonly fault: FieldError;
+  readonly name?: string;
+}) {
   return (
     <p className="fault">
       {name !== undefined && <code>{name}</code>} {message}. Allowed: {allowed}

@@ -5,10 +5,10 @@ import type { Member } from '../../src/api/rows/cluster-answers.ts';
 import type { Job } from '../../src/api/rows/job-answers.ts';
 import type { Run } from '../../src/api/rows/run-answers.ts';
 import { CAUSE } from '../../src/jobs/run.ts';
-import { part, query } from '../api.ts';
+import { encodeSegment, query } from '../api.ts';
 import { useApi } from '../data.ts';
 import { EXEC_JOB } from '../jobs.ts';
-import { useSettled } from '../time.ts';
+import { useDebounced } from '../time.ts';
 
 const JOBS_MAX = 6;
 const NODES_MAX = 3;
@@ -20,12 +20,12 @@ interface Hit {
   readonly what: string;
 }
 
-export function Find() {
-  const [, go] = useLocation();
+export function GlobalSearch() {
+  const [, navigate] = useLocation();
   const box = useRef<HTMLElement>(null);
   const [text, setText] = useState('');
   const [isOpen, setIsOpen] = useState(false);
-  const settled = useSettled(text.trim());
+  const settled = useDebounced(text.trim());
   const found = useHits(settled);
   // Enter must not open a result of an earlier query.
   const hits = settled === text.trim() ? found : [];
@@ -70,7 +70,7 @@ export function Find() {
         onSubmit={(event) => {
           event.preventDefault();
           const [only] = hits;
-          go(
+          navigate(
             only !== undefined && (hits.length === 1 || only.text === text.trim())
               ? only.href
               : `/jobs${query({ q: text.trim() })}`,
@@ -109,7 +109,7 @@ function useHits(text: string): readonly Hit[] {
   const path = text === '' ? null : `/v1/jobs${query({ find: text, _end: JOBS_MAX })}`;
   const jobs = useApi<readonly Job[]>(path, false).data;
   const members = useApi<readonly Member[]>(text === '' ? null : '/v1/members', false).data;
-  const run = useApi<Run>(isRun ? `/v1/runs/${part(text)}` : null, false).data;
+  const run = useApi<Run>(isRun ? `/v1/runs/${encodeSegment(text)}` : null, false).data;
   if (text === '') return [];
   const isAnswer = jobs?.path === path;
   const named = isAnswer ? jobs.body.filter(({ name }) => name !== EXEC_JOB) : [];
@@ -118,14 +118,14 @@ function useHits(text: string): readonly Hit[] {
     ...(isRun && run?.body.id === text
       ? [
           {
-            href: `/jobs/${part(run.body.job)}/runs/${part(run.body.id)}`,
+            href: `/jobs/${encodeSegment(run.body.job)}/runs/${encodeSegment(run.body.id)}`,
             text: run.body.id,
             what: `run of ${run.body.job}`,
           },
         ]
       : []),
     ...named.map(({ name, displayname, owner }) => ({
-      href: `/jobs/${part(name)}`,
+      href: `/jobs/${encodeSegment(name)}`,
       text: name,
       what: displayname || (owner === '' ? 'job' : `job owned by ${owner}`),
     })),

@@ -1,12 +1,12 @@
 /** An error boundary. Without it, a rendering error would blank the whole UI, including the menu. */
 import { Component, type ReactNode } from 'react';
-import { Empty } from './card.tsx';
+import { EmptyState } from './card.tsx';
 
 interface State {
   readonly fault: string | undefined;
 }
 
-export class Guard extends Component<{ readonly children: ReactNode }, State> {
+export class ErrorBoundary extends Component<{ readonly children: ReactNode }, State> {
   override state: State = { fault: undefined };
 
   static getDerivedStateFromError(error: unknown): State {
@@ -17,9 +17,9 @@ export class Guard extends Component<{ readonly children: ReactNode }, State> {
     const { fault } = this.state;
     if (fault === undefined) return this.props.children;
     return (
-      <Empty title="This page cannot be shown">
+      <EmptyState title="This page cannot be shown">
         The cluster is not affected. Try another page or a newer browser. Details: {fault}
-      </Empty>
+      </EmptyState>
     );
   }
 }

@@ -4,23 +4,23 @@ import { useState } from 'react';
 import { Link } from 'wouter';
 import type { ScoreLine } from '../../src/api/rows/job-answers.ts';
 import type { Execution, ListedRun } from '../../src/api/rows/run-answers.ts';
-import { endingWords } from '../../src/jobs/outcome-words.ts';
-import { part } from '../api.ts';
+import { describeEnding } from '../../src/jobs/outcome-words.ts';
+import { encodeSegment } from '../api.ts';
 import type { PastFire } from '../api-types.ts';
 import {
   CAUSES,
-  type Kind,
-  kindOfFire,
-  kindOfRun,
+  labelOfFire,
+  labelOfRun,
   reasonOf,
+  type Status,
   startOfFire,
-  waitOf,
-  wordOfFire,
-  wordOfRun,
+  statusOfFire,
+  statusOfRun,
+  waitReasonOf,
 } from '../outcome.ts';
-import { clock, clockAndZone, duration, headOfTimes, precisionOf } from '../time.ts';
+import { duration, formatTime, formatTimeWithZone, precisionOf, timeColumnLabel } from '../time.ts';
 import { Card } from './card.tsx';
-import { State } from './mark.tsx';
+import { StatusLabel } from './mark.tsx';
 import { WhyNow } from './why-now.tsx';
 
 interface HistoryProps {
@@ -38,7 +38,7 @@ interface Row {
   readonly atMs: number;
   /** Later than `atMs` if the row covers a range of scheduled times. */
   readonly lastMs: number;
-  readonly kind: Kind;
+  readonly kind: Status;
   readonly word: string;
   readonly why: string;
   readonly tookMs: number | null;
@@ -62,8 +62,8 @@ export function History({ job, isExplained, line, runs, executions, zone }: Hist
   const precision = precisionOf(visible.flatMap(({ atMs, lastMs }) => [atMs, lastMs]));
   const timesOf = ({ atMs, lastMs }: Row) =>
     lastMs > atMs
-      ? `${clock(atMs, zone, precision)} to ${clock(lastMs, zone, precision)}`
-      : clock(atMs, zone, precision);
+      ? `${formatTime(atMs, zone, precision)} to ${formatTime(lastMs, zone, precision)}`
+      : formatTime(atMs, zone, precision);
   return (
     <Card title="Run history" note="newest first">
       {line !== undefined &&
@@ -73,7 +73,7 @@ export function History({ job, isExplained, line, runs, executions, zone }: Hist
         <table className="history">
           <thead>
             <tr>
-              <th>{headOfTimes('Scheduled', zone)}</th>
+              <th>{timeColumnLabel('Scheduled', zone)}</th>
               <th>Outcome</th>
               <th className="wide">Details</th>
               <th className="num">Duration</th>
@@ -86,11 +86,11 @@ export function History({ job, isExplained, line, runs, executions, zone }: Hist
                   {row.run === undefined ? (
                     timesOf(row)
                   ) : (
-                    <Link href={`/jobs/${part(job)}/runs/${part(row.run)}`}>{timesOf(row)}</Link>
+                    <Link href={`/jobs/${encodeSegment(job)}/runs/${encodeSegment(row.run)}`}>{timesOf(row)}</Link>
                   )}
                 </td>
                 <td>
-                  <State kind={row.kind}>{row.word}</State>
+                  <StatusLabel kind={row.kind}>{row.word}</StatusLabel>
                 </td>
                 <td className="soft why">{row.why}</td>
                 <td className="num soft">{row.tookMs === null ? '' : duration(row.tookMs)}</td>
@@ -110,13 +110,13 @@ export function History({ job, isExplained, line, runs, executions, zone }: Hist
 
 function rowOfFire(fire: PastFire, attempts: readonly Execution[], tookMs: number | null): Row {
   const atMs = startOfFire(fire);
-  const kind = kindOfFire(fire);
+  const kind = statusOfFire(fire);
   return {
     key: fire.run ?? `${fire.outcome}${atMs}`,
     atMs,
     lastMs: fire.last === undefined ? atMs : Date.parse(fire.last),
     kind,
-    word: wordOfFire(fire),
+    word: labelOfFire(fire),
     why: why(kind, attempts) || reasonOf(fire),
     tookMs,
     run: fire.run,
@@ -124,10 +124,10 @@ function rowOfFire(fire: PastFire, attempts: readonly Execution[], tookMs: numbe
 }
 
 function rowOfRun(run: ListedRun, attempts: readonly Execution[], zone: string): Row {
-  const kind = kindOfRun(run.state);
+  const kind = statusOfRun(run.state);
   const cause =
     run.cause === 'backfill' && run.scheduled_at !== null
-      ? `backfill for ${clockAndZone(run.scheduled_at, zone)}`
+      ? `backfill for ${formatTimeWithZone(run.scheduled_at, zone)}`
       : CAUSES[run.cause];
   const atMs = Date.parse(run.begins_at ?? run.created_at);
   return {
@@ -135,8 +135,8 @@ function rowOfRun(run: ListedRun, attempts: readonly Execution[], zone: string):
     atMs,
     lastMs: atMs,
     kind,
-    word: wordOfRun(run.state),
-    why: [cause, run.state === 'pending' ? waitOf(run, zone) : why(kind, attempts)]
+    word: labelOfRun(run.state),
+    why: [cause, run.state === 'pending' ? waitReasonOf(run, zone) : why(kind, attempts)]
       .filter((text) => text !== '')
       .join(', '),
     tookMs: run.took_ms,
@@ -144,9 +144,9 @@ function rowOfRun(run: ListedRun, attempts: readonly Execution[], zone: string):
   };
 }
 
-function why(kind: Kind, attempts: readonly Execution[]): string {
+function why(kind: Status, attempts: readonly Execution[]): string {
   if (kind !== 'bad') return attempts.length > 1 && attempts.some(({ attempt }) => attempt > 1) ? 'after a retry' : '';
   const failed = attempts.find(({ outcome }) => outcome !== null && outcome !== 'succeeded');
   if (failed === undefined) return '';
-  return `${endingWords(failed)} on ${failed.node_name}${failed.attempt > 1 ? `, attempt ${failed.attempt}` : ''}`;
+  return `${describeEnding(failed)} on ${failed.node_name}${failed.attempt > 1 ? `, attempt ${failed.attempt}` : ''}`;
 }

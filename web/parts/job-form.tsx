@@ -5,7 +5,7 @@ import type { CalendarAnswer } from '../../src/api/rows/calendar-answers.ts';
 import type { ExecutorKind } from '../../src/jobs/options/executor-kind.ts';
 import { EXECUTORS } from '../../src/jobs/options/executor-kinds.ts';
 import { useApi } from '../data.ts';
-import { formatOf, meaningOf, optionFields, otherFields, standardOf, wordsOf } from '../form-fields.ts';
+import { defaultTextOf, descriptionOf, enumValuesOf, formatOf, optionFields, otherFields } from '../form-fields.ts';
 import { DURATION, LABELS, NAMES, NUMBER, VARIABLES } from '../formats.ts';
 import { executorOf } from '../job-draft.ts';
 import { Choice } from './choice.tsx';
@@ -149,7 +149,7 @@ export function JobForm({ isNew, onExecutor }: JobFormProps) {
         </div>
         <TextField label="Labels" path="metadata" format={LABELS} placeholder="team=shop" />
       </section>
-      <OtherFields />
+      <AdvancedFields />
     </>
   );
 }
@@ -180,23 +180,23 @@ function CalendarsField() {
 }
 
 /** Opens if one of its fields is set or invalid, and stays open until the user closes it. */
-function OtherFields() {
+function AdvancedFields() {
   const { document, faults, timing } = useContext(FormContext);
   const [isOpen, setIsOpen] = useState(false);
   const fields = otherFields(document);
   const stated = fields.filter(({ json }) => document[json] !== undefined);
-  const isWrong = faults.some(({ field }) => fields.some(({ json }) => field.split('.', 1)[0] === json));
+  const isInvalid = faults.some(({ field }) => fields.some(({ json }) => field.split('.', 1)[0] === json));
   return (
     <section className="card">
       <details
-        open={isOpen || stated.length > 0 || isWrong}
+        open={isOpen || stated.length > 0 || isInvalid}
         onToggle={({ currentTarget }) => setIsOpen(currentTarget.open)}
       >
         <summary>Advanced settings</summary>
         {fields.map((field) => {
           const { json: path, kind } = field;
-          const common = { path, label: path, hint: meaningOf(field) };
-          const words = wordsOf(field);
+          const common = { path, label: path, hint: descriptionOf(field) };
+          const words = enumValuesOf(field);
           if (kind.type === 'boolean') return <CheckField key={path} {...common} />;
           if (words.length > 0)
             return (
@@ -204,7 +204,7 @@ function OtherFields() {
                 key={path}
                 {...common}
                 values={words.map((word) => [word, word] as const)}
-                defaultValue={standardOf(field)}
+                defaultValue={defaultTextOf(field)}
               />
             );
           const zone = timing?.zone;
@@ -216,7 +216,7 @@ function OtherFields() {
               {...common}
               hint={hint}
               format={formatOf(field, zone)}
-              placeholder={standardOf(field)}
+              placeholder={defaultTextOf(field)}
             />
           );
         })}

@@ -1,29 +1,29 @@
 /** Bulk actions on selected jobs, with confirmation and per-job results. */
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
-import type { Act } from '../acts.ts';
-import { part } from '../api.ts';
+import type { UiOperation } from '../acts.ts';
+import { encodeSegment } from '../api.ts';
 import {
+  type ActionResult,
   deleteJob,
   disableJob,
   enableJob,
-  type JobOrder,
-  type Outcome,
+  type JobAction,
   pauseJob,
   resumeJob,
   runJob,
   stopRuns,
   undoOf,
-  useJobOrders,
+  useJobActions,
 } from '../job-orders.ts';
-import { say } from '../notices.ts';
-import { useRights } from '../rights.ts';
+import { showToast } from '../notices.ts';
+import { usePermissions } from '../rights.ts';
 import { count } from '../words.ts';
 import { Allowed } from './allowed.tsx';
 import { Dialog } from './dialog.tsx';
 import { PauseDialog } from './pause-dialog.tsx';
 
-const SIMPLE: readonly (readonly [text: string, order: JobOrder, question: string, act: Act])[] = [
+const SIMPLE: readonly (readonly [text: string, order: JobAction, question: string, act: UiOperation])[] = [
   ['Run now', runJob, 'Run', 'run'],
   ['Resume', resumeJob, 'Resume', 'resume'],
   ['Enable', enableJob, 'Enable', 'enable'],
@@ -31,7 +31,7 @@ const SIMPLE: readonly (readonly [text: string, order: JobOrder, question: strin
   ['Stop runs', stopRuns, 'Stop the runs of', 'run-stop'],
 ];
 
-interface JobOrdersProps {
+interface BulkActionsProps {
   /** The selected jobs, including those on other pages. */
   readonly names: readonly string[];
   /** The jobs that the list currently shows. */
@@ -39,52 +39,52 @@ interface JobOrdersProps {
   readonly onChoose: (names: readonly string[]) => void;
 }
 
-type Asked = { readonly text: string; readonly order: JobOrder; readonly question: string } | 'pause' | 'delete';
+type OpenDialog = { readonly text: string; readonly order: JobAction; readonly question: string } | 'pause' | 'delete';
 
-export function JobOrders({ names, shown, onChoose }: JobOrdersProps) {
-  const orders = useJobOrders();
-  const { may } = useRights();
-  const [asked, setAsked] = useState<Asked>();
-  const [outcomes, setOutcomes] = useState<readonly Outcome[]>([]);
+export function BulkActions({ names, shown, onChoose }: BulkActionsProps) {
+  const actions = useJobActions();
+  const { may } = usePermissions();
+  const [dialog, setDialog] = useState<OpenDialog>();
+  const [outcomes, setOutcomes] = useState<readonly ActionResult[]>([]);
   const hidden = names.filter((name) => !shown.includes(name));
   const what = names.length === 1 ? (names[0] ?? '') : count(names.length, 'job');
-  const give = (order: JobOrder, jobs = names) => {
-    setAsked(undefined);
-    orders.mutate({ jobs, order }, { onSuccess: (next) => tell(next) });
+  const perform = (order: JobAction, jobs = names) => {
+    setDialog(undefined);
+    actions.mutate({ jobs, order }, { onSuccess: (next) => report(next) });
   };
-  const tell = (next: readonly Outcome[]) => {
+  const report = (next: readonly ActionResult[]) => {
     onChoose(next.filter(({ hasFailed }) => hasFailed).map(({ job }) => job));
     const [first] = next;
     const isShort = next.length === 1 && first !== undefined && !first.hasFailed;
-    if (isShort) say(`${first.job} ${first.text}.`);
+    if (isShort) showToast(`${first.job} ${first.text}.`);
     setOutcomes(isShort ? [] : next);
   };
   const list: ReactNode = <JobNames names={names} hidden={hidden} />;
   return (
     <>
       {names.length > 0 && (
-        <div className="orders" role="toolbar" aria-label="Selected jobs" aria-busy={orders.isPending}>
+        <div className="orders" role="toolbar" aria-label="Selected jobs" aria-busy={actions.isPending}>
           <b>{what}</b>
           {SIMPLE.filter(([, , , act]) => may(act)).map(([text, order, question]) => (
             <button
               key={text}
               type="button"
-              disabled={orders.isDisabled}
+              disabled={actions.isDisabled}
               // Confirm unless the selection is a single, visible job.
               onClick={() =>
-                names.length === 1 && hidden.length === 0 ? give(order) : setAsked({ text, order, question })
+                names.length === 1 && hidden.length === 0 ? perform(order) : setDialog({ text, order, question })
               }
             >
               {text}
             </button>
           ))}
           <Allowed to="pause">
-            <button type="button" disabled={orders.isDisabled} onClick={() => setAsked('pause')}>
+            <button type="button" disabled={actions.isDisabled} onClick={() => setDialog('pause')}>
               Pause …
             </button>
           </Allowed>
           <Allowed to="delete">
-            <button type="button" disabled={orders.isDisabled} onClick={() => setAsked('delete')}>
+            <button type="button" disabled={actions.isDisabled} onClick={() => setDialog('delete')}>
               Delete …
             </button>
           </Allowed>
@@ -95,31 +95,35 @@ export function JobOrders({ names, shown, onChoose }: JobOrdersProps) {
         </div>
       )}
       {outcomes.length > 0 && (
-        <Outcomes outcomes={outcomes} onClose={() => setOutcomes([])} onUndo={({ jobs, order }) => give(order, jobs)} />
+        <Outcomes
+          outcomes={outcomes}
+          onClose={() => setOutcomes([])}
+          onUndo={({ jobs, order }) => perform(order, jobs)}
+        />
       )}
-      {asked === 'pause' && (
-        <PauseDialog what={what} onNo={() => setAsked(undefined)} onPause={(fields) => give(pauseJob(fields))}>
+      {dialog === 'pause' && (
+        <PauseDialog what={what} onNo={() => setDialog(undefined)} onPause={(fields) => perform(pauseJob(fields))}>
           {list}
         </PauseDialog>
       )}
-      {asked === 'delete' && (
+      {dialog === 'delete' && (
         <Dialog
           title={`Delete ${what}?`}
           yes="Delete"
           isDestructive
-          onNo={() => setAsked(undefined)}
-          onYes={() => give(deleteJob)}
+          onNo={() => setDialog(undefined)}
+          onYes={() => perform(deleteJob)}
         >
           {list}
           <p>Run history is deleted too. Running attempts are allowed to finish.</p>
         </Dialog>
       )}
-      {typeof asked === 'object' && (
+      {typeof dialog === 'object' && (
         <Dialog
-          title={`${asked.question} ${what}?`}
-          yes={asked.text}
-          onNo={() => setAsked(undefined)}
-          onYes={() => give(asked.order)}
+          title={`${dialog.question} ${what}?`}
+          yes={dialog.text}
+          onNo={() => setDialog(undefined)}
+          onYes={() => perform(dialog.order)}
         >
           {list}
         </Dialog>
@@ -130,7 +134,7 @@ export function JobOrders({ names, shown, onChoose }: JobOrdersProps) {
 
 /** Groups jobs with the same result on one line. */
 function Outcomes(props: {
-  readonly outcomes: readonly Outcome[];
+  readonly outcomes: readonly ActionResult[];
   readonly onClose: () => void;
   readonly onUndo: (undo: ReturnType<typeof undoOf>) => void;
 }) {
@@ -147,7 +151,7 @@ function Outcomes(props: {
               {same.map(({ job }, index) => (
                 <span key={job}>
                   {index === 0 ? '' : ', '}
-                  <Link href={`/jobs/${part(job)}`}>{job}</Link>
+                  <Link href={`/jobs/${encodeSegment(job)}`}>{job}</Link>
                 </span>
               ))}
               {`: ${text}.`}

@@ -1,8 +1,8 @@
 /** The JSON editor, with the errors and warnings that the form does not show. */
 import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
-import type { Fault } from '../api.ts';
-import { meaningOf } from '../form-fields.ts';
-import { FaultText } from './fields.tsx';
+import type { FieldError } from '../api.ts';
+import { descriptionOf } from '../form-fields.ts';
+import { FieldErrorText } from './fields.tsx';
 
 interface JsonCardProps {
   readonly text: string;
@@ -10,7 +10,7 @@ interface JsonCardProps {
   readonly onText: (text: string) => void;
   /** The parse error, if any. */
   readonly problem: string | undefined;
-  readonly faults: readonly Fault[];
+  readonly faults: readonly FieldError[];
   readonly warnings: readonly string[];
 }
 
@@ -32,7 +32,7 @@ export function JsonCard({ text, isReadOnly, onText, problem, faults, warnings }
       <div role="status">
         {problem !== undefined && <p className="fault">{problem}</p>}
         {faults.map((fault) => (
-          <FaultText key={fault.field + fault.message} fault={fault} name={fault.field} />
+          <FieldErrorText key={fault.field + fault.message} fault={fault} name={fault.field} />
         ))}
         {warnings.map((warning) => (
           <p key={warning} className="warning">
@@ -48,7 +48,7 @@ export function JsonCard({ text, isReadOnly, onText, problem, faults, warnings }
               <dt>
                 <code>{field.json}</code>
               </dt>
-              <dd>{meaningOf(field)}</dd>
+              <dd>{descriptionOf(field)}</dd>
             </div>
           ))}
         </dl>

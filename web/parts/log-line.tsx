@@ -1,14 +1,14 @@
 /** One line of output, with its ANSI colours. */
 import type { CSSProperties } from 'react';
-import type { PrintedLine } from '../printed.ts';
-import { type Look, piecesOf } from '../terminal.ts';
+import type { OutputLine } from '../printed.ts';
+import { segmentsOf, type TextStyle } from '../terminal.ts';
 
-const FAULT = /\b(error|errors|fatal|failed|failure|exception|panic|timed out|denied|exit status [1-9])/i;
+const ERROR_PATTERN = /\b(error|errors|fatal|failed|failure|exception|panic|timed out|denied|exit status [1-9])/i;
 /** Longer lines are truncated to keep the page responsive. */
 const SHOWN_MAX = 20_000;
 
 interface LogLineProps {
-  readonly line: PrintedLine;
+  readonly line: OutputLine;
   readonly hasFailed: boolean;
   readonly isLinked: boolean;
   readonly onLink: (number: number) => void;
@@ -24,14 +24,14 @@ export function LogLine({ line, hasFailed, isLinked, onLink }: LogLineProps) {
     );
   const more = raw.length - SHOWN_MAX;
   return (
-    <span className={`log-text${hasFailed && FAULT.test(text) ? ' wrong' : ''}${isLinked ? ' linked' : ''}`}>
+    <span className={`log-text${hasFailed && ERROR_PATTERN.test(text) ? ' wrong' : ''}${isLinked ? ' linked' : ''}`}>
       <button type="button" tabIndex={-1} title="Link to this line" onClick={() => onLink(number)}>
         {number}
       </button>
       <span>
-        {piecesOf(raw.slice(0, SHOWN_MAX), look).pieces.map((piece, at) => (
+        {segmentsOf(raw.slice(0, SHOWN_MAX), look).pieces.map((piece, at) => (
           // biome-ignore lint/suspicious/noArrayIndexKey: segments have no ID and no state.
-          <Piece key={at} {...piece} />
+          <StyledSegment key={at} {...piece} />
         ))}
         {more > 0 && <i> … {more.toLocaleString('en')} more characters in the download</i>}
       </span>
@@ -39,7 +39,7 @@ export function LogLine({ line, hasFailed, isLinked, onLink }: LogLineProps) {
   );
 }
 
-function Piece({ text, look }: { readonly text: string; readonly look: Look }) {
+function StyledSegment({ text, look }: { readonly text: string; readonly look: TextStyle }) {
   const { marks, color, background } = look;
   if (marks.size === 0 && color === undefined && background === undefined) return text;
   const style: CSSProperties = { ...(color && { color }), ...(background && { background }) };

@@ -2,15 +2,15 @@
 import type { UseQueryResult } from '@tanstack/react-query';
 import { useState } from 'react';
 import type { Job, MissedLine, Preview } from '../../src/api/rows/job-answers.ts';
-import { part, query } from '../api.ts';
+import { encodeSegment, query } from '../api.ts';
 import { useApi } from '../data.ts';
-import { clock, instantOf, localOf, precisionOf, useSettled } from '../time.ts';
+import { formatTime, instantOf, localOf, precisionOf, useDebounced } from '../time.ts';
 import { count } from '../words.ts';
-import { Problem } from './card.tsx';
+import { ErrorMessage } from './card.tsx';
 import { Dialog } from './dialog.tsx';
 
 /** The most times that one response lists, for the schedule preview and for missed times. */
-const NAMED_MAX = 100;
+const PREVIEW_MAX = 100;
 const MISSED_MAX = 1_000;
 
 /** Kinds of skipped times that the user can opt to include. */
@@ -21,23 +21,23 @@ const KINDS = [
 ] as const;
 type Kind = (typeof KINDS)[number][0];
 
-interface MakeUpDialogProps {
+interface BackfillDialogProps {
   readonly job: Job;
   readonly onYes: (times: readonly string[]) => void;
   readonly onNo: () => void;
 }
 
-export function MakeUpDialog({ job, onYes, onNo }: MakeUpDialogProps) {
+export function BackfillDialog({ job, onYes, onNo }: BackfillDialogProps) {
   const { zone } = job;
   const [openedMs] = useState(Date.now);
   const [from, setFrom] = useState(() => localOf(Date.parse(job.missed?.first ?? job.created_at), zone));
   const [to, setTo] = useState(() => localOf(openedMs + 60_000, zone));
   const [isMissingOnly, setIsMissingOnly] = useState(true);
   const [also, setAlso] = useState<readonly Kind[]>([]);
-  const stretch = { fromMs: useSettled(instantOf(from, zone)), toMs: Math.min(instantOf(to, zone), openedMs) };
-  const missed = useMissed(job.name, isMissingOnly ? stretch : null, also);
-  const named = useNamed(job.name, isMissingOnly ? null : stretch);
-  const found = isMissingOnly ? missed : named;
+  const period = { fromMs: useDebounced(instantOf(from, zone)), toMs: Math.min(instantOf(to, zone), openedMs) };
+  const missed = useMissed(job.name, isMissingOnly ? period : null, also);
+  const scheduled = useScheduled(job.name, isMissingOnly ? null : period);
+  const found = isMissingOnly ? missed : scheduled;
   const { times } = found;
   const precision = precisionOf(times);
   const [first, last] = [times[0], times.at(-1)];
@@ -87,16 +87,16 @@ export function MakeUpDialog({ job, onYes, onNo }: MakeUpDialogProps) {
           ? 'Loading …'
           : first === undefined || last === undefined
             ? 'No matching times.'
-            : `${first === last ? 'At' : 'From'} ${clock(first, zone, precision)}${first === last ? '' : ` to ${clock(last, zone, precision)}`}, ${zone}.`}
+            : `${first === last ? 'At' : 'From'} ${formatTime(first, zone, precision)}${first === last ? '' : ` to ${formatTime(last, zone, precision)}`}, ${zone}.`}
         {found.hasMore &&
           ` This covers only the ${isMissingOnly ? 'last' : 'first'} ${times.length}. Backfill the rest afterwards.`}
       </p>
-      <Problem error={found.error} />
+      <ErrorMessage error={found.error} />
     </Dialog>
   );
 }
 
-interface Stretch {
+interface Period {
   readonly fromMs: number;
   readonly toMs: number;
 }
@@ -104,44 +104,44 @@ interface Stretch {
 const NO_OTHERS: MissedLine['others'] = { paused: 0, restored: 0, skipped: 0 };
 
 /** Loads the times recorded as missed, under the schedules in effect at the time. Null disables the query. */
-function useMissed(job: string, stretch: Stretch | null, also: readonly Kind[]) {
-  const range = rangeOf(stretch);
+function useMissed(job: string, period: Period | null, also: readonly Kind[]) {
+  const range = rangeOf(period);
   const wanted = range && { ...range, also: also.join(), times: MISSED_MAX, limit: 1 };
-  const found = useApi<readonly MissedLine[]>(wanted && `/v1/jobs/${part(job)}/missed${query(wanted)}`, false);
+  const found = useApi<readonly MissedLine[]>(wanted && `/v1/jobs/${encodeSegment(job)}/missed${query(wanted)}`, false);
   const [line] = range === null ? [] : (found.data?.body ?? []);
   const { times = [], count: all = 0, others = NO_OTHERS } = line ?? {};
   return {
     times: times.toReversed(),
     others,
     hasMore: all > times.length,
-    isKnown: range === null || isHere(found),
+    isKnown: range === null || isFresh(found),
     error: found.error,
   };
 }
 
 /** Loads the times of the current schedule, regardless of their outcome. */
-function useNamed(job: string, stretch: Stretch | null) {
-  const range = rangeOf(stretch);
+function useScheduled(job: string, period: Period | null) {
+  const range = rangeOf(period);
   // The preview's `from` is exclusive.
-  const after = range && { from: new Date(Date.parse(range.from) - 1).toISOString(), count: NAMED_MAX };
-  const found = useApi<Preview>(after && `/v1/jobs/${part(job)}/preview${query(after)}`, false);
+  const after = range && { from: new Date(Date.parse(range.from) - 1).toISOString(), count: PREVIEW_MAX };
+  const found = useApi<Preview>(after && `/v1/jobs/${encodeSegment(job)}/preview${query(after)}`, false);
   const all = range === null ? [] : (found.data?.body.times ?? []);
-  const times = all.map(({ utc }) => utc).filter((time) => Date.parse(time) <= (stretch?.toMs ?? 0));
+  const times = all.map(({ utc }) => utc).filter((time) => Date.parse(time) <= (period?.toMs ?? 0));
   return {
     times,
-    hasMore: times.length === NAMED_MAX,
-    isKnown: range === null || isHere(found),
+    hasMore: times.length === PREVIEW_MAX,
+    isKnown: range === null || isFresh(found),
     error: found.error,
   };
 }
 
-function rangeOf(stretch: Stretch | null) {
-  if (stretch === null || !(stretch.fromMs <= stretch.toMs)) return null;
-  return { from: new Date(stretch.fromMs).toISOString(), to: new Date(stretch.toMs).toISOString() };
+function rangeOf(period: Period | null) {
+  if (period === null || !(period.fromMs <= period.toMs)) return null;
+  return { from: new Date(period.fromMs).toISOString(), to: new Date(period.toMs).toISOString() };
 }
 
 /** Cached data does not count, because a missed time may have run since. */
-function isHere({
+function isFresh({
   data,
   isPlaceholderData,
   isFetching,

@@ -1,6 +1,6 @@
 /** Status icons. Each status has its own shape as well as its own colour. */
 import type { ReactNode } from 'react';
-import { type Kind, WORDS } from '../outcome.ts';
+import { STATUS_LABELS, type Status } from '../outcome.ts';
 
 export function Shape({
   kind,
@@ -8,7 +8,7 @@ export function Shape({
   y,
   r = 5,
 }: {
-  readonly kind: Kind;
+  readonly kind: Status;
   readonly x: number;
   readonly y: number;
   readonly r?: number;
@@ -51,7 +51,7 @@ export function Shape({
   }
 }
 
-export function Mark({ kind }: { readonly kind: Kind }) {
+export function StatusIcon({ kind }: { readonly kind: Status }) {
   return (
     <svg className="mark" width="14" height="14" aria-hidden="true">
       <Shape kind={kind} x={7} y={7} />
@@ -60,22 +60,22 @@ export function Mark({ kind }: { readonly kind: Kind }) {
 }
 
 /** A status icon with its label. */
-export function State({ kind, children }: { readonly kind: Kind; readonly children?: ReactNode }) {
+export function StatusLabel({ kind, children }: { readonly kind: Status; readonly children?: ReactNode }) {
   return (
     <span className="state">
-      <Mark kind={kind} />
-      {children ?? WORDS[kind]}
+      <StatusIcon kind={kind} />
+      {children ?? STATUS_LABELS[kind]}
     </span>
   );
 }
 
-export function Legend({ kinds }: { readonly kinds: readonly Kind[] }) {
+export function Legend({ kinds }: { readonly kinds: readonly Status[] }) {
   return (
     <div className="legend">
       {kinds.map((kind) => (
         <span key={kind}>
-          <Mark kind={kind} />
-          {WORDS[kind]}
+          <StatusIcon kind={kind} />
+          {STATUS_LABELS[kind]}
         </span>
       ))}
     </div>

@@ -1,7 +1,13 @@
 /** A dropdown menu for less common actions. */
 import { type ReactNode, useEffect, useRef, useState } from 'react';
 
-export function More({ label = 'More', children }: { readonly label?: ReactNode; readonly children: ReactNode }) {
+export function DropdownMenu({
+  label = 'More',
+  children,
+}: {
+  readonly label?: ReactNode;
+  readonly children: ReactNode;
+}) {
   const [isOpen, setIsOpen] = useState(false);
   const box = useRef<HTMLDivElement>(null);
   /** The focused item is about to unmount, so focus the button. A dialog then also returns focus to it. */

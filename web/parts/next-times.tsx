@@ -1,8 +1,8 @@
 /** Previews the schedule in the job editor: its description and next run times. */
 import { useContext } from 'react';
 import { parentsIn } from '../../src/jobs/parents-first.ts';
-import { clock, precisionOf } from '../time.ts';
-import { capital, skippedTimes } from '../words.ts';
+import { formatTime, precisionOf } from '../time.ts';
+import { capitalize, skippedTimes } from '../words.ts';
 import { FormContext } from './fields.tsx';
 
 const TIMES = 4;
@@ -16,12 +16,12 @@ export function NextTimes() {
   const isCounted = /^\s*@every/i.test(timing.schedule) && !timing.exists;
   return (
     <p className="next-times" role="status">
-      <b>{capital(timing.meaning).slice(0, 200)}.</b>{' '}
+      <b>{capitalize(timing.meaning).slice(0, 200)}.</b>{' '}
       {times.length === 0
         ? 'No scheduled runs.'
         : isCounted
           ? 'The first run starts one interval after you save the job.'
-          : `Next: ${times.map((at) => clock(at, zone, precisionOf(times))).join(' · ')}, ${zone}.`}
+          : `Next: ${times.map((at) => formatTime(at, zone, precisionOf(times))).join(' · ')}, ${zone}.`}
       {skippedTimes(timing)}
     </p>
   );

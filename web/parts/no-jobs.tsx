@@ -1,19 +1,19 @@
 /** Empty states for jobs, and the button that creates one. */
 import { Link } from 'wouter';
 import { Allowed } from './allowed.tsx';
-import { Empty } from './card.tsx';
+import { EmptyState } from './card.tsx';
 
 export function NoSuchJob({ name }: { readonly name: string }) {
   return (
-    <Empty title={`Job ${name} not found`}>
+    <EmptyState title={`Job ${name} not found`}>
       It may have been deleted. <Link href="/jobs">All jobs</Link>
-    </Empty>
+    </EmptyState>
   );
 }
 
 export function NoJobs() {
   return (
-    <Empty title="No jobs yet">
+    <EmptyState title="No jobs yet">
       A job defines what to run and when.
       <Allowed to="put">
         <Link href="/new" className="btn main">
@@ -21,7 +21,7 @@ export function NoJobs() {
         </Link>
       </Allowed>
       Or use the CLI: <code>carillon job put --name hello --schedule "@every 1m" --command date --targets 1</code>
-    </Empty>
+    </EmptyState>
   );
 }
 

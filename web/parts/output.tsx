@@ -2,10 +2,10 @@
 import { useVirtualizer } from '@tanstack/react-virtual';
 import { useEffect, useMemo, useRef, useState } from 'react';
 import type { Execution } from '../../src/api/rows/run-answers.ts';
-import { useAddress } from '../address.ts';
-import { open, part, query } from '../api.ts';
-import { say } from '../notices.ts';
-import type { Printed } from '../printed.ts';
+import { useUrlState } from '../address.ts';
+import { encodeSegment, fetchResponse, query } from '../api.ts';
+import { showToast } from '../notices.ts';
+import type { OutputSnapshot } from '../printed.ts';
 import { count } from '../words.ts';
 import { LogLine } from './log-line.tsx';
 
@@ -16,7 +16,7 @@ const END_PX = 30;
 interface OutputProps {
   readonly execution: Execution;
   /** Undefined while loading. */
-  readonly printed: Printed | undefined;
+  readonly printed: OutputSnapshot | undefined;
 }
 
 export function Output({ execution, printed }: OutputProps) {
@@ -29,7 +29,7 @@ export function Output({ execution, printed }: OutputProps) {
   }, [lines, search]);
   const isOpen = execution.outcome === null;
   const hasFailed = !isOpen && execution.outcome !== 'succeeded';
-  const [read, write] = useAddress();
+  const [read, write] = useUrlState();
   const linked = Number(read('line'));
   // Start at the end for running and failed attempts, where errors usually are.
   const log = useLog({ count: shown.length, isWrapped, isAtEnd: (isOpen || hasFailed) && linked === 0 });
@@ -152,13 +152,13 @@ function useLog(options: { readonly count: number; readonly isWrapped: boolean; 
 /** Downloads all stored output, which may be more than the page holds. */
 async function download({ run, node_name: node }: Execution): Promise<void> {
   try {
-    const response = await open(`/v1/runs/${part(run)}/logs${query({ node })}`, {});
+    const response = await fetchResponse(`/v1/runs/${encodeSegment(run)}/logs${query({ node })}`, {});
     const link = document.createElement('a');
     link.href = URL.createObjectURL(await response.blob());
     link.download = `${run}-${node}.txt`;
     link.click();
     setTimeout(() => URL.revokeObjectURL(link.href), 1_000);
   } catch {
-    say('The download failed. Try again.');
+    showToast('The download failed. Try again.');
   }
 }

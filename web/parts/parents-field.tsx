@@ -1,12 +1,12 @@
 /** Edits a job's parents and the outcome required of each. An empty last row adds another parent. */
 import { useContext, useId, useState } from 'react';
-import { ENDS } from '../../src/jobs/after-jobs.ts';
-import { documentStartsBy } from '../../src/jobs/parents-first.ts';
+import { PARENT_OUTCOMES } from '../../src/jobs/after-jobs.ts';
+import { documentTriggers } from '../../src/jobs/parents-first.ts';
 import { type Document, isSame } from '../draft.ts';
 import { useJobs } from '../jobs.ts';
-import { useSettled } from '../time.ts';
+import { useDebounced } from '../time.ts';
 import { Choice } from './choice.tsx';
-import { FormContext, Says } from './fields.tsx';
+import { FieldMessages, FormContext } from './fields.tsx';
 
 const KNOWN_MAX = 20;
 const HOW_MANY = [
@@ -19,16 +19,16 @@ interface Parent {
   readonly end: string;
 }
 
-const NOBODY: Parent = { name: '', end: 'succeeded' };
+const EMPTY_ROW: Parent = { name: '', end: 'succeeded' };
 
 export function ParentsField() {
   const { document, change } = useContext(FormContext);
   const list = useId();
-  const says = useId();
+  const messagesId = useId();
   // Keep an emptied row until blur, so that the user can type another name.
   const [typed, setTyped] = useState<{ readonly parents: readonly Parent[]; readonly value: unknown }>();
-  const [sought, setSought] = useState('');
-  const { jobs } = useJobs({ find: useSettled(sought), _end: KNOWN_MAX });
+  const [search, setSearch] = useState('');
+  const { jobs } = useJobs({ find: useDebounced(search), _end: KNOWN_MAX });
   const value = [document['parent_job'] || undefined, document['after']];
   const parents = typed !== undefined && isSame(typed.value, value) ? typed.parents : parentsOf(document);
 
@@ -48,13 +48,13 @@ export function ParentsField() {
     <>
       <fieldset
         className="field parents"
-        aria-describedby={says}
+        aria-describedby={messagesId}
         onBlur={({ currentTarget, relatedTarget }) => {
           if (!currentTarget.contains(relatedTarget)) setTyped(undefined);
         }}
       >
         <legend className="label">Parent jobs</legend>
-        {[...parents, NOBODY].map((parent, at) => (
+        {[...parents, EMPTY_ROW].map((parent, at) => (
           // biome-ignore lint/suspicious/noArrayIndexKey: a row must keep its identity while its name is edited.
           <div key={at} className="parent">
             <input
@@ -63,9 +63,9 @@ export function ParentsField() {
               list={list}
               spellCheck={false}
               value={parent.name}
-              onFocus={() => setSought(parent.name)}
+              onFocus={() => setSearch(parent.name)}
               onChange={({ target }) => {
-                setSought(target.value);
+                setSearch(target.value);
                 put(at, { ...parent, name: target.value });
               }}
             />
@@ -76,7 +76,7 @@ export function ParentsField() {
                   value={parent.end}
                   onChange={({ target }) => put(at, { ...parent, end: target.value })}
                 >
-                  {ENDS.map((end) => (
+                  {PARENT_OUTCOMES.map((end) => (
                     <option key={end} value={end}>
                       {end}
                     </option>
@@ -101,12 +101,12 @@ export function ParentsField() {
               <option key={name} value={name} />
             ))}
         </datalist>
-        <Says
-          id={says}
+        <FieldMessages
+          id={messagesId}
           path="after"
           hint="If the job also has a schedule, each scheduled run waits for that day’s parent runs."
         />
-        <Says path="parent_job" />
+        <FieldMessages path="parent_job" />
       </fieldset>
       {parents.length > 1 && (
         <div className="field">
@@ -125,8 +125,8 @@ export function ParentsField() {
 
 /** Invalid text is kept as typed, for the server to reject. */
 function parentsOf(document: Document): readonly Parent[] {
-  const { parents, ends } = documentStartsBy(document);
-  if (parents.length > 0) return parents.map((name, at) => ({ name, end: ends[at] ?? NOBODY.end }));
+  const { parents, ends } = documentTriggers(document);
+  if (parents.length > 0) return parents.map((name, at) => ({ name, end: ends[at] ?? EMPTY_ROW.end }));
   const texts = [document['after'] ?? []].flat();
-  return texts.map((text) => ({ ...NOBODY, name: String(text) }));
+  return texts.map((text) => ({ ...EMPTY_ROW, name: String(text) }));
 }

@@ -1,8 +1,8 @@
 /** The dialog for pausing jobs, with an end time and a reason. */
 import { type ReactNode, useState } from 'react';
 import { useApi } from '../data.ts';
-import { clock, useNow } from '../time.ts';
-import { readUntil, UNTIL } from '../until.ts';
+import { formatTime, useNow } from '../time.ts';
+import { readUntil, UNTIL_HINT } from '../until.ts';
 import { Dialog } from './dialog.tsx';
 
 interface PauseDialogProps {
@@ -54,10 +54,10 @@ export function PauseDialog({ what, zone: ofJob, onPause, onNo, children }: Paus
         />
         <small id="end" className={end === undefined ? 'fault' : ''}>
           {end === undefined
-            ? `Invalid time. Enter ${UNTIL}, or leave it empty.`
+            ? `Invalid time. Enter ${UNTIL_HINT}, or leave it empty.`
             : end.atMs === null
               ? 'Until resumed.'
-              : `Until ${clock(Math.floor(end.atMs / 60_000) * 60_000, zone)}, ${zone}.`}
+              : `Until ${formatTime(Math.floor(end.atMs / 60_000) * 60_000, zone)}, ${zone}.`}
         </small>
       </label>
       <datalist id="ends">

@@ -1,23 +1,23 @@
 /** Lists running attempts, longest-running first, and queued runs. */
 import { Link } from 'wouter';
 import type { Execution } from '../../src/api/rows/run-answers.ts';
-import { part } from '../api.ts';
-import { SOON_MS, useApi } from '../data.ts';
-import { nameOf } from '../jobs.ts';
-import { waitOf } from '../outcome.ts';
-import { useStill } from '../still.ts';
+import { encodeSegment } from '../api.ts';
+import { FAST_POLL_MS, useApi } from '../data.ts';
+import { displayNameOf } from '../jobs.ts';
+import { waitReasonOf } from '../outcome.ts';
+import { useFrozenOnHover } from '../still.ts';
 import { duration, useNow, useZone } from '../time.ts';
 import { usePending } from '../waiting.ts';
 import { Card } from './card.tsx';
-import { State } from './mark.tsx';
+import { StatusLabel } from './mark.tsx';
 
 const SHOWN_MAX = 8;
 
 export function RunningCard() {
   const nowMs = useNow();
   const zone = useZone();
-  const busy = useApi<readonly Execution[]>('/v1/busy', SOON_MS).data;
-  const [running, hold] = useStill(busy?.body ?? []);
+  const busy = useApi<readonly Execution[]>('/v1/busy', FAST_POLL_MS).data;
+  const [running, hold] = useFrozenOnHover(busy?.body ?? []);
   const { items: pending = [], next = null } = usePending() ?? {};
   /** The oldest queued run of each job. */
   const waiting = new Map(pending.map((run) => [run.job, run]));
@@ -31,8 +31,8 @@ export function RunningCard() {
             {running.slice(0, SHOWN_MAX).map(({ id, run, job_name: job, node_name: node, started_at: startedAt }) => (
               <tr key={id}>
                 <td className="key">
-                  <Link href={`/jobs/${part(job)}/runs/${part(run)}`}>
-                    <State kind="run">{nameOf(job)}</State>
+                  <Link href={`/jobs/${encodeSegment(job)}/runs/${encodeSegment(run)}`}>
+                    <StatusLabel kind="run">{displayNameOf(job)}</StatusLabel>
                   </Link>
                 </td>
                 <td className="soft">{node}</td>
@@ -47,7 +47,8 @@ export function RunningCard() {
       {running.length > SHOWN_MAX && <p className="soft">and {running.length - SHOWN_MAX} more</p>}
       {[...waiting.values()].slice(0, SHOWN_MAX).map(({ id, job, ...run }) => (
         <p key={id} className="soft">
-          <Link href={`/jobs/${part(job)}/runs/${part(id)}`}>{nameOf(job)}</Link> is waiting {waitOf(run, zone)}
+          <Link href={`/jobs/${encodeSegment(job)}/runs/${encodeSegment(id)}`}>{displayNameOf(job)}</Link> is waiting{' '}
+          {waitReasonOf(run, zone)}
         </p>
       ))}
     </Card>

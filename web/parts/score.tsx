@@ -2,14 +2,14 @@
 import { type PointerEvent, useCallback, useEffect, useMemo, useRef, useState } from 'react';
 import { Link, useLocation } from 'wouter';
 import type { ScoreLine } from '../../src/api/rows/job-answers.ts';
-import { part } from '../api.ts';
-import { HELD } from '../jobs.ts';
-import { isStretch, type Note, notesOf, thin } from '../notes.ts';
-import { WORDS } from '../outcome.ts';
-import { clock, dayOf, offsetOf, timeOf } from '../time.ts';
+import { encodeSegment } from '../api.ts';
+import { PAUSED } from '../jobs.ts';
+import { isRange, type Marker, markersOf, mergeMarkers } from '../notes.ts';
+import { STATUS_LABELS } from '../outcome.ts';
+import { dayOf, formatTime, offsetOf, timeOf } from '../time.ts';
 import { Shape } from './mark.tsx';
 
-interface ScoreProps {
+interface TimelineProps {
   readonly lines: readonly ScoreLine[];
   readonly fromMs: number;
   readonly toMs: number;
@@ -28,24 +28,25 @@ const TOP = 40;
 /** Markers closer than this many px are merged. */
 const GAP = 11;
 
-export function Score({ lines, fromMs, toMs, nowMs, zone, isNamed = true, nexts }: ScoreProps) {
+export function Timeline({ lines, fromMs, toMs, nowMs, zone, isNamed = true, nexts }: TimelineProps) {
   const [box, width] = useWidth();
-  const [pointed, setPointed] = useState<{
-    readonly note: Note;
+  const [hovered, setHovered] = useState<{
+    readonly note: Marker;
     readonly job: string;
     readonly x: number;
     readonly y: number;
   }>();
-  const [, go] = useLocation();
+  const [, navigate] = useLocation();
   const { left, right, x } = axisOf(width, isNamed, fromMs, toMs);
   const height = TOP + lines.length * LINE - 10;
   const leastMs = (GAP / Math.max(1, right - left)) * (toMs - fromMs);
   const isShown = useCallback(
-    ({ atMs, lastMs, tookMs }: Note) => atMs <= toMs && Math.max(lastMs, atMs + tookMs) >= fromMs,
+    ({ atMs, lastMs, tookMs }: Marker) => atMs <= toMs && Math.max(lastMs, atMs + tookMs) >= fromMs,
     [fromMs, toMs],
   );
   const drawn = useMemo(
-    () => lines.map((line) => ({ job: line.job, notes: thin(notesOf(line, nowMs), leastMs).filter(isShown) })),
+    () =>
+      lines.map((line) => ({ job: line.job, notes: mergeMarkers(markersOf(line, nowMs), leastMs).filter(isShown) })),
     [lines, nowMs, leastMs, isShown],
   );
 
@@ -56,9 +57,9 @@ export function Score({ lines, fromMs, toMs, nowMs, zone, isNamed = true, nexts 
     const at = Math.round((py - TOP) / LINE);
     const line = drawn[at];
     if (line === undefined || px < left - 8) return undefined;
-    const far = (note: Note) =>
+    const distance = (note: Marker) =>
       Math.max(0, x(note.atMs) - px, px - Math.max(x(note.lastMs), x(note.atMs + note.tookMs)));
-    const [note] = line.notes.filter((one) => far(one) < 12).sort((one, other) => far(one) - far(other));
+    const [note] = line.notes.filter((one) => distance(one) < 12).sort((one, other) => distance(one) - distance(other));
     return note && { note, job: line.job, x: Math.max(left, x(note.atMs)), y: TOP + at * LINE };
   };
 
@@ -75,12 +76,12 @@ export function Score({ lines, fromMs, toMs, nowMs, zone, isNamed = true, nexts 
         height={height}
         role="img"
         aria-label={drawn.map(({ job, notes }) => describe(job, notes)).join('. ')}
-        className={pointed?.note.run ? 'can-go' : ''}
-        onPointerMove={(event) => setPointed(find(event))}
-        onPointerLeave={() => setPointed(undefined)}
+        className={hovered?.note.run ? 'can-go' : ''}
+        onPointerMove={(event) => setHovered(find(event))}
+        onPointerLeave={() => setHovered(undefined)}
         onClick={(event) => {
           const found = find(event);
-          if (found?.note.run) go(`/jobs/${part(found.job)}/runs/${part(found.note.run)}`);
+          if (found?.note.run) navigate(`/jobs/${encodeSegment(found.job)}/runs/${encodeSegment(found.note.run)}`);
         }}
       >
         <rect
@@ -106,7 +107,14 @@ export function Score({ lines, fromMs, toMs, nowMs, zone, isNamed = true, nexts 
             {notes
               .toSorted((one, other) => Number(other.kind === 'next') - Number(one.kind === 'next'))
               .map((note) => (
-                <Drawn key={`${note.kind}${note.atMs}`} note={note} x={x} y={TOP + at * LINE} from={left} to={right} />
+                <MarkerShape
+                  key={`${note.kind}${note.atMs}`}
+                  note={note}
+                  x={x}
+                  y={TOP + at * LINE}
+                  from={left}
+                  to={right}
+                />
               ))}
             {!notes.some(({ kind }) => kind === 'next') && (
               <text className="tick far" x={right - 6} y={TOP + at * LINE + 4}>
@@ -126,26 +134,26 @@ export function Score({ lines, fromMs, toMs, nowMs, zone, isNamed = true, nexts 
           <Link
             key={job}
             className="name"
-            href={`/jobs/${part(job)}`}
+            href={`/jobs/${encodeSegment(job)}`}
             title={job}
             style={{ top: TOP + at * LINE - 11, width: left - 12 }}
           >
             {job}
           </Link>
         ))}
-      {pointed !== undefined && (
-        <div className="hint" style={{ left: Math.min(pointed.x, width - 120), top: pointed.y + 14 }}>
-          <b>{timesOf(pointed.note, zone)}</b>{' '}
-          {pointed.note.count > 1 && !isStretch(pointed.note) ? `${pointed.note.count} runs, worst outcome: ` : ''}
-          {pointed.note.text}
+      {hovered !== undefined && (
+        <div className="hint" style={{ left: Math.min(hovered.x, width - 120), top: hovered.y + 14 }}>
+          <b>{timesOf(hovered.note, zone)}</b>{' '}
+          {hovered.note.count > 1 && !isRange(hovered.note) ? `${hovered.note.count} runs, worst outcome: ` : ''}
+          {hovered.note.text}
         </div>
       )}
     </div>
   );
 }
 
-function Drawn(props: {
-  readonly note: Note;
+function MarkerShape(props: {
+  readonly note: Marker;
   readonly x: (atMs: number) => number;
   readonly y: number;
   readonly from: number;
@@ -154,7 +162,7 @@ function Drawn(props: {
   const { note, y, from, to } = props;
   const within = (at: number) => Math.min(to, Math.max(from, at));
   const [start, end] = [within(props.x(note.atMs)), within(props.x(Math.max(note.lastMs, note.atMs + note.tookMs)))];
-  if (isStretch(note))
+  if (isRange(note))
     return <path className={`stretch ${note.kind}`} d={`M${start} ${y}H${Math.max(end, start + 6)}`} />;
   return (
     <>
@@ -168,19 +176,19 @@ function Drawn(props: {
 
 /** Labels a next run time that is beyond the visible range. */
 function farTime(next: string | undefined, toMs: number, zone: string): string {
-  if (next === HELD) return HELD;
+  if (next === PAUSED) return PAUSED;
   const atMs = Date.parse(next ?? '');
   if (!(atMs > toMs)) return '';
   return `${atMs - toMs < DAY_MS ? timeOf(atMs, zone) : dayOf(atMs, zone)} →`;
 }
 
-function timesOf({ atMs, lastMs }: Note, zone: string): string {
-  return lastMs > atMs ? `${clock(atMs, zone)} to ${clock(lastMs, zone)}` : clock(atMs, zone);
+function timesOf({ atMs, lastMs }: Marker, zone: string): string {
+  return lastMs > atMs ? `${formatTime(atMs, zone)} to ${formatTime(lastMs, zone)}` : formatTime(atMs, zone);
 }
 
-function describe(job: string, notes: readonly Note[]): string {
+function describe(job: string, notes: readonly Marker[]): string {
   const counts = new Map<string, number>();
-  for (const { kind, count } of notes) counts.set(WORDS[kind], (counts.get(WORDS[kind]) ?? 0) + count);
+  for (const { kind, count } of notes) counts.set(STATUS_LABELS[kind], (counts.get(STATUS_LABELS[kind]) ?? 0) + count);
   return `${job}: ${[...counts].map(([word, count]) => `${count} ${word}`).join(', ') || 'no runs'}`;
 }
 

@@ -4,7 +4,7 @@ import { instantOf, localOf } from '../time.ts';
 
 const DAY_MS = 86_400_000;
 /** The option that shows the custom time input. */
-const OWN = 'own';
+const CUSTOM = 'own';
 
 interface SinceChoiceProps {
   readonly since: string;
@@ -13,22 +13,22 @@ interface SinceChoiceProps {
 }
 
 export function SinceChoice({ since, zone, onChange }: SinceChoiceProps) {
-  const isOwn = !isSpan(since);
+  const isCustom = !isSpan(since);
   return (
     <span className="since">
       <select
         aria-label="Period"
-        value={isOwn ? OWN : since}
-        onChange={({ target: { value } }) => onChange(value === OWN ? String(Date.now() - DAY_MS) : value)}
+        value={isCustom ? CUSTOM : since}
+        onChange={({ target: { value } }) => onChange(value === CUSTOM ? String(Date.now() - DAY_MS) : value)}
       >
         {SINCE.map(([value, text]) => (
           <option key={value} value={value}>
             since {text}
           </option>
         ))}
-        <option value={OWN}>since …</option>
+        <option value={CUSTOM}>since …</option>
       </select>
-      {isOwn && (
+      {isCustom && (
         <input
           type="datetime-local"
           aria-label={`Start time, ${zone}`}

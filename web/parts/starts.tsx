@@ -1,9 +1,9 @@
 /** A histogram of past and scheduled run starts. */
 import type { Starts } from '../../src/api/rows/job-answers.ts';
 import { query } from '../api.ts';
-import { LATER_MS, useApi } from '../data.ts';
-import { askedRange, type SpanName, useSpan } from '../span.ts';
-import { clock, clockAndZone, duration, useNow } from '../time.ts';
+import { SLOW_POLL_MS, useApi } from '../data.ts';
+import { queryRange, type SpanName, useSpan } from '../span.ts';
+import { duration, formatTime, formatTimeWithZone, useNow } from '../time.ts';
 import { Card } from './card.tsx';
 import { axisOf, useWidth } from './score.tsx';
 
@@ -24,8 +24,8 @@ export function StartsCard({ zone, span: fallback, hasPast }: StartsCardProps) {
   const nowMs = useNow();
   const [box, width] = useWidth();
   const starts = useApi<Starts>(
-    `/v1/starts${query({ ...askedRange(span, hasPast, Date.now(), width < NARROW ? BARS_NARROW : BARS) })}`,
-    LATER_MS,
+    `/v1/starts${query({ ...queryRange(span, hasPast, Date.now(), width < NARROW ? BARS_NARROW : BARS) })}`,
+    SLOW_POLL_MS,
   ).data?.body;
   // Uses the same axis as the timeline above, so that the two line up.
   const axis = axisOf(width, true, hasPast ? nowMs - span.ms : nowMs, nowMs + span.ms);
@@ -41,7 +41,7 @@ export function StartsCard({ zone, span: fallback, hasPast }: StartsCardProps) {
   const note =
     busiest.count === 0
       ? 'no upcoming runs'
-      : `upcoming peak: ${busiest.count.toLocaleString('en')} at ${clockAndZone(busiest.atMs, zone)}`;
+      : `upcoming peak: ${busiest.count.toLocaleString('en')} at ${formatTimeWithZone(busiest.atMs, zone)}`;
   return (
     <Card title={`Starts ${every}`} note={note}>
       <div ref={box}>
@@ -61,7 +61,7 @@ export function StartsCard({ zone, span: fallback, hasPast }: StartsCardProps) {
                 height={height}
                 rx={2}
               >
-                <title>{`${clock(atMs, zone)}: ${count}`}</title>
+                <title>{`${formatTime(atMs, zone)}: ${count}`}</title>
               </rect>
             );
           })}

@@ -1,14 +1,14 @@
 /** A job's recent outcomes as narrow bars, which differ in height as well as colour. */
 import type { ScoreLine } from '../../src/api/rows/job-answers.ts';
-import { type Note, notesOf } from '../notes.ts';
-import type { Kind } from '../outcome.ts';
-import { clockAndZone } from '../time.ts';
+import { type Marker, markersOf } from '../notes.ts';
+import type { Status } from '../outcome.ts';
+import { formatTimeWithZone } from '../time.ts';
 
 const COUNT = 30;
-const HEIGHTS: Readonly<Record<Kind, number>> = { ok: 10, late: 14, run: 10, bad: 18, missed: 18, skip: 3, next: 3 };
+const HEIGHTS: Readonly<Record<Status, number>> = { ok: 10, late: 14, run: 10, bad: 18, missed: 18, skip: 3, next: 3 };
 
 export function Strip({ line, zone }: { readonly line: ScoreLine; readonly zone: string }) {
-  const notes = notesOf({ ...line, next: [] }, Date.now()).slice(-COUNT);
+  const notes = markersOf({ ...line, next: [] }, Date.now()).slice(-COUNT);
   if (notes.length === 0) return null;
   const counts = new Map<string, number>();
   for (const { text } of notes) counts.set(text.replace(/,.*/, ''), (counts.get(text.replace(/,.*/, '')) ?? 0) + 1);
@@ -22,11 +22,11 @@ export function Strip({ line, zone }: { readonly line: ScoreLine; readonly zone:
   );
 }
 
-function Bar({ note, x, zone }: { readonly note: Note; readonly x: number; readonly zone: string }) {
+function Bar({ note, x, zone }: { readonly note: Marker; readonly x: number; readonly zone: string }) {
   const height = HEIGHTS[note.kind];
   return (
     <rect className={note.kind} x={x} y={19 - height} width={3.5} height={height} rx={1.2}>
-      <title>{`${clockAndZone(note.atMs, zone)} ${note.text}`}</title>
+      <title>{`${formatTimeWithZone(note.atMs, zone)} ${note.text}`}</title>
     </rect>
   );
 }

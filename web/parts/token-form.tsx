@@ -1,19 +1,19 @@
 /** The sign-in form. */
 import { useState } from 'react';
-import type { Refusal } from '../api.ts';
-import { keepToken, tokenHere } from '../sign-in.ts';
-import { capital } from '../words.ts';
+import type { ApiError } from '../api.ts';
+import { storedToken, storeToken } from '../sign-in.ts';
+import { capitalize } from '../words.ts';
 
-export function TokenForm({ refusal }: { readonly refusal: Refusal }) {
+export function TokenForm({ refusal }: { readonly refusal: ApiError }) {
   const [text, setText] = useState('');
   const token = tokenIn(text);
-  const isWrong = text.trim() !== '' && !/^[!-~]+$/.test(token);
+  const isInvalid = text.trim() !== '' && !/^[!-~]+$/.test(token);
   return (
     <form
       className="card token"
       onSubmit={(event) => {
         event.preventDefault();
-        keepToken(token);
+        storeToken(token);
       }}
     >
       <h1>Sign in</h1>
@@ -25,13 +25,15 @@ export function TokenForm({ refusal }: { readonly refusal: Refusal }) {
         Token
         <input type="password" autoComplete="off" value={text} onChange={({ target }) => setText(target.value)} />
       </label>
-      {isWrong && <p className="fault">A token contains only ASCII letters, digits and punctuation, with no spaces.</p>}
-      {tokenHere() !== null && text === '' && (
+      {isInvalid && (
+        <p className="fault">A token contains only ASCII letters, digits and punctuation, with no spaces.</p>
+      )}
+      {storedToken() !== null && text === '' && (
         <p className="fault" role="alert">
-          {capital(whyRefused(refusal))}.
+          {capitalize(whyRefused(refusal))}.
         </p>
       )}
-      <button type="submit" className="main" disabled={token === '' || isWrong}>
+      <button type="submit" className="main" disabled={token === '' || isInvalid}>
         Sign in
       </button>
     </form>
@@ -39,7 +41,7 @@ export function TokenForm({ refusal }: { readonly refusal: Refusal }) {
 }
 
 /** The server's own messages add advice for API clients. */
-function whyRefused({ reason, message }: Refusal): string {
+function whyRefused({ reason, message }: ApiError): string {
   if (reason === 'token-wrong') return 'invalid token';
   if (reason === 'token-expired') return 'the token has expired';
   return reason === 'token-unknown' ? 'this cluster does not know the token, which may have been revoked' : message;

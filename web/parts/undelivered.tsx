@@ -1,7 +1,7 @@
 /** Lists undelivered notifications with their errors. Hidden if there are none. */
 import { Link } from 'wouter';
 import type { Messages, WaitingMessage } from '../../src/api/rows/message-answers.ts';
-import { part } from '../api.ts';
+import { encodeSegment } from '../api.ts';
 import { useApi } from '../data.ts';
 import { fromNow, useNow } from '../time.ts';
 import { count } from '../words.ts';
@@ -40,7 +40,8 @@ function Row({ message }: { readonly message: WaitingMessage }) {
   return (
     <tr>
       <td className="key">
-        <Link href={`/jobs/${part(job)}${run === null ? '' : `/runs/${part(run)}`}`}>{job}</Link> {what}
+        <Link href={`/jobs/${encodeSegment(job)}${run === null ? '' : `/runs/${encodeSegment(run)}`}`}>{job}</Link>{' '}
+        {what}
       </td>
       <td className="soft">{undelivered.map(({ receiver, error }) => `${receiver}: ${error}`).join('; ')}</td>
       <td className="soft">{next === null ? 'abandoned' : fromNow(next, nowMs)}</td>

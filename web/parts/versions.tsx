@@ -1,12 +1,12 @@
 /** A job's version history, with the option to restore a version. */
 import { useState } from 'react';
 import type { Version } from '../../src/api/rows/audit-answers.ts';
-import { part, query } from '../api.ts';
-import { useApi, useOrders } from '../data.ts';
-import { say } from '../notices.ts';
-import { useRights } from '../rights.ts';
-import { clockAndZone } from '../time.ts';
-import { Card, Problem } from './card.tsx';
+import { encodeSegment, query } from '../api.ts';
+import { useApi, useWrites } from '../data.ts';
+import { showToast } from '../notices.ts';
+import { usePermissions } from '../rights.ts';
+import { formatTimeWithZone } from '../time.ts';
+import { Card, ErrorMessage } from './card.tsx';
 import { Dialog } from './dialog.tsx';
 import { FieldChanges } from './field-changes.tsx';
 
@@ -19,19 +19,19 @@ interface VersionsProps {
 
 /** Renders nothing for a job that has never changed. */
 export function Versions({ job, zone }: VersionsProps) {
-  const path = `/v1/jobs/${part(job)}/versions`;
+  const path = `/v1/jobs/${encodeSegment(job)}/versions`;
   const versions = useApi<readonly Version[]>(path).data?.body ?? [];
   const [shown, setShown] = useState(SHOWN);
-  const [asked, setAsked] = useState<Version>();
-  const { may } = useRights();
-  const orders = useOrders();
+  const [selected, setSelected] = useState<Version>();
+  const { may } = usePermissions();
+  const writes = useWrites();
   const current = versions.find((version) => version.current);
   const restore = ({ version, at }: Version) => {
-    setAsked(undefined);
+    setSelected(undefined);
     // The server rejects the restore if the job has changed since the diff was shown.
     const headers = current === undefined ? { 'If-None-Match': '*' } : { 'If-Match': `"${current.version}"` };
-    orders.mutate([{ method: 'POST', path: `${path}/${version}/restore`, headers }], {
-      onSuccess: () => say(`${job} was restored to the version of ${clockAndZone(at, zone)}.`),
+    writes.mutate([{ method: 'POST', path: `${path}/${version}/restore`, headers }], {
+      onSuccess: () => showToast(`${job} was restored to the version of ${formatTimeWithZone(at, zone)}.`),
     });
   };
   if (versions.length === 0 || (versions.length === 1 && current !== undefined)) return null;
@@ -42,10 +42,10 @@ export function Versions({ job, zone }: VersionsProps) {
           <li key={version.version}>
             <div>
               <p>
-                <b>{clockAndZone(version.at, zone)}</b>
+                <b>{formatTimeWithZone(version.at, zone)}</b>
                 {version.by !== null && ` by ${version.by}`}
                 {version.deleted_at !== undefined &&
-                  `, deleted ${clockAndZone(version.deleted_at, zone)}${version.deleted_by ? ` by ${version.deleted_by}` : ''}`}
+                  `, deleted ${formatTimeWithZone(version.deleted_at, zone)}${version.deleted_by ? ` by ${version.deleted_by}` : ''}`}
               </p>
               {version.current ? (
                 <span className="soft">current</span>
@@ -54,9 +54,9 @@ export function Versions({ job, zone }: VersionsProps) {
                   <button
                     type="button"
                     className="small"
-                    disabled={orders.isDisabled}
-                    aria-label={`Restore the version of ${clockAndZone(version.at, zone)}`}
-                    onClick={() => setAsked(version)}
+                    disabled={writes.isDisabled}
+                    aria-label={`Restore the version of ${formatTimeWithZone(version.at, zone)}`}
+                    onClick={() => setSelected(version)}
                   >
                     Restore …
                   </button>
@@ -76,15 +76,15 @@ export function Versions({ job, zone }: VersionsProps) {
           Show older
         </button>
       )}
-      <Problem error={orders.error} />
-      {asked !== undefined && (
+      <ErrorMessage error={writes.error} />
+      {selected !== undefined && (
         <Restore
           job={job}
           zone={zone}
-          version={asked}
+          version={selected}
           current={current}
-          onNo={() => setAsked(undefined)}
-          onYes={() => restore(asked)}
+          onNo={() => setSelected(undefined)}
+          onYes={() => restore(selected)}
         />
       )}
     </Card>
@@ -100,13 +100,13 @@ interface RestoreProps extends VersionsProps {
 }
 
 function Restore({ job, zone, version, current, onYes, onNo }: RestoreProps) {
-  const path = `/v1/jobs/${part(job)}/versions/${version.version}${query({ from: current?.version })}`;
+  const path = `/v1/jobs/${encodeSegment(job)}/versions/${version.version}${query({ from: current?.version })}`;
   const found = useApi<Version>(path, false);
   // Ignore the previous response, which is kept while the next one loads.
   const changes = found.data?.path === path ? found.data.body.changes : undefined;
   return (
     <Dialog
-      title={`Restore ${job} as of ${clockAndZone(version.at, zone)}?`}
+      title={`Restore ${job} as of ${formatTimeWithZone(version.at, zone)}?`}
       yes="Restore"
       isReady={changes !== undefined}
       onNo={onNo}
@@ -122,7 +122,7 @@ function Restore({ job, zone, version, current, onYes, onNo }: RestoreProps) {
           <FieldChanges changes={changes ?? []} isWhole />
         </>
       )}
-      <Problem error={found.error} />
+      <ErrorMessage error={found.error} />
     </Dialog>
   );
 }

@@ -6,11 +6,11 @@ import { definitionOf, writeDraft } from '../draft.ts';
 import { ROOT } from '../root.ts';
 import { Card } from './card.tsx';
 
-export function WhatItDoes({ job }: { readonly job: Job }) {
+export function JobSummary({ job }: { readonly job: Job }) {
   const { executor, executor_config: config } = job;
   return (
     <Card title="Summary">
-      <pre className="command">{doingOf(executor, config ?? {})}</pre>
+      <pre className="command">{taskOf(executor, config ?? {})}</pre>
       <p className="soft">{rules(job).join(' ')}</p>
       {job.webhook !== undefined && (
         <p className="soft">
@@ -26,14 +26,14 @@ export function WhatItDoes({ job }: { readonly job: Job }) {
 }
 
 /** Joins the executor's required options, as in `GET https://example.org/`. */
-function doingOf(executor: string, config: Readonly<Record<string, unknown>>): string {
+function taskOf(executor: string, config: Readonly<Record<string, unknown>>): string {
   const { options = {}, task = '' } = kindOf(executor) ?? {};
   const needed = Object.keys(options).filter((name) => name !== task && options[name]?.isNeeded === true);
   const words = [...needed, task].map((name) => config[name]).filter((word) => word !== undefined);
   return words.length === 0 ? executor : words.map(String).join(' ');
 }
 
-const MEETINGS: Readonly<Record<string, string>> = {
+const CONCURRENCY_TEXTS: Readonly<Record<string, string>> = {
   forbid: 'A scheduled run is skipped if the previous run is still active.',
   queue: 'A scheduled run is queued until the previous run finishes.',
   'queue-all': 'All runs execute one at a time, including manual and event-triggered runs.',
@@ -46,7 +46,7 @@ function rules(job: Job): readonly string[] {
   return [
     retries === 0 ? 'No retries.' : `Up to ${retries + 1} attempts.`,
     ...(timeouts.length === 0 ? [] : [`Times out after ${timeouts.join(' or ')}.`]),
-    MEETINGS[String(concurrency)] ?? 'Runs may overlap.',
+    CONCURRENCY_TEXTS[String(concurrency)] ?? 'Runs may overlap.',
     ...(typeof targets === 'number'
       ? [`Runs on ${targets} ${targets === 1 ? 'node' : 'nodes'}.`]
       : [targets === 'all' ? 'Runs on all matching nodes.' : 'Runs on the cluster’s default number of nodes.']),

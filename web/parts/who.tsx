@@ -1,21 +1,21 @@
 /** The user menu: name, permissions and sign-out. */
 import type { Role } from '../../src/jobs/role.ts';
-import { useRights } from '../rights.ts';
-import { keepToken, tokenHere } from '../sign-in.ts';
-import { clockAndZone } from '../time.ts';
+import { usePermissions } from '../rights.ts';
+import { storedToken, storeToken } from '../sign-in.ts';
+import { formatTimeWithZone } from '../time.ts';
 import { pairsOf } from '../words.ts';
-import { More } from './more.tsx';
+import { DropdownMenu } from './more.tsx';
 
-const MAY: Readonly<Record<Role, string>> = {
+const ROLE_DESCRIPTIONS: Readonly<Record<Role, string>> = {
   viewer: 'has read-only access',
   runner: 'can run and stop jobs, but not edit them',
   operator: 'can run and edit jobs, and drain nodes',
   admin: 'has full access',
 };
 
-export function Who() {
-  const { caller } = useRights();
-  const isSignedIn = tokenHere() !== null;
+export function UserMenu() {
+  const { caller } = usePermissions();
+  const isSignedIn = storedToken() !== null;
   // There is no user to show if the node does not require authentication.
   if (caller === undefined || (!isSignedIn && caller.name === '')) return null;
   const { name, role, expires_at: until } = caller;
@@ -26,7 +26,7 @@ export function Who() {
   ];
   return (
     <div className="who">
-      <More
+      <DropdownMenu
         label={
           <>
             {name === '' ? role : name}
@@ -35,15 +35,16 @@ export function Who() {
         }
       >
         <p>
-          {name === '' ? 'This token' : name} {MAY[role]}.{limits.length > 0 && ` Limited to ${limits.join(', ')}.`}
-          {until !== null && ` Expires ${clockAndZone(until, 'UTC')}.`}
+          {name === '' ? 'This token' : name} {ROLE_DESCRIPTIONS[role]}.
+          {limits.length > 0 && ` Limited to ${limits.join(', ')}.`}
+          {until !== null && ` Expires ${formatTimeWithZone(until, 'UTC')}.`}
         </p>
         {isSignedIn && (
-          <button type="button" onClick={() => keepToken(null)}>
+          <button type="button" onClick={() => storeToken(null)}>
             Sign out
           </button>
         )}
-      </More>
+      </DropdownMenu>
     </div>
   );
 }

@@ -4,9 +4,9 @@ import type { Caller } from '../../jobs/caller.ts';
 import { writeInstant } from '../../jobs/instant.ts';
 import type { Role } from '../../jobs/role.ts';
 import { bearerToken, hashOfToken, isSameToken } from './token-text.ts';
-import type { Token, Tokens } from './tokens.ts';
+import type { Token, TokenCache } from './tokens.ts';
 
-export interface Rights {
+export interface CallerPermissions {
   readonly role: Role;
   /** The caller sent a valid token: either `token` or the one from `--api-token-file`. */
   readonly hasToken?: true;
@@ -14,28 +14,28 @@ export interface Rights {
 }
 
 /** A transport's authentication requirements. */
-export interface Lock {
+export interface AuthPolicy {
   /** Returns the current token, which can be rotated. Null if there is no token file. */
   readonly apiToken: (() => string) | null;
   /** Null if the node has no replicated state. */
-  readonly tokens: Pick<Tokens, 'find'> | null;
+  readonly tokens: Pick<TokenCache, 'find'> | null;
   /** The role of requests without a token; null denies them. */
   readonly openTo: Role | null;
 }
 
 /** `reason` is for the log; `code` and `advice` are for the client. */
-export interface Stranger {
+export interface AuthFailure {
   readonly code: ErrorReason;
   readonly reason: string;
   readonly advice: string;
 }
 
 /** Throws if the token is unknown here and no leader can confirm that. */
-export async function identify(
-  { apiToken, tokens, openTo }: Lock,
+export async function authenticateCaller(
+  { apiToken, tokens, openTo }: AuthPolicy,
   authorization: string | undefined,
   nowMs: number,
-): Promise<Rights | Stranger> {
+): Promise<CallerPermissions | AuthFailure> {
   const given = bearerToken(authorization);
   if (given !== undefined && apiToken !== null && isSameToken(given, apiToken())) return ADMIN;
   const hash = tokens === null ? null : hashOfToken(given);
@@ -54,26 +54,26 @@ export function hasExpired({ value: { expiresMs } }: Token, nowMs: number): bool
 }
 
 /** Adds the token to the caller's identity. */
-export function withToken(by: Caller, { hasToken, token }: Rights): Caller {
+export function withToken(by: Caller, { hasToken, token }: CallerPermissions): Caller {
   if (hasToken === undefined) return by;
   return { ...by, hasToken, ...(token === undefined ? {} : { token: token.name }) };
 }
 
-const ADMIN: Rights = { role: 'admin', hasToken: true };
+const ADMIN: CallerPermissions = { role: 'admin', hasToken: true };
 
 const HOW = 'send it as "Authorization: Bearer <token>"';
-const NONE: Stranger = {
+const NONE: AuthFailure = {
   code: 'token-missing',
   reason: 'it has no token',
   advice: `this node asks for its API token, and got none: ${HOW}`,
 };
-const OTHER: Stranger = {
+const OTHER: AuthFailure = {
   code: 'token-wrong',
   reason: 'its token is invalid',
   advice: `this node asks for its API token, and got another one: ${HOW}`,
 };
 const ANOTHER = 'an admin can create a new one with: carillon token create';
-const UNKNOWN: Stranger = {
+const UNKNOWN: AuthFailure = {
   code: 'token-unknown',
   reason: 'its token is not known',
   advice: `this cluster does not know the token, which may have been revoked: ${ANOTHER}`,
@@ -84,11 +84,11 @@ export function invalidatedTokenError(token: Token, nowMs: number): CodedError {
   return unauthorizedError(hasExpired(token, nowMs) ? expired(token) : UNKNOWN);
 }
 
-export function unauthorizedError({ code, advice }: Stranger): CodedError {
+export function unauthorizedError({ code, advice }: AuthFailure): CodedError {
   return new CodedError('unauthorized', advice, { reason: code });
 }
 
-function expired({ name, value: { expiresMs = 0 } }: Token): Stranger {
+function expired({ name, value: { expiresMs = 0 } }: Token): AuthFailure {
   const at = writeInstant(expiresMs);
   return {
     code: 'token-expired',

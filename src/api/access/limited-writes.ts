@@ -6,18 +6,18 @@ import { type CodedError, unreachable } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { asVariables, readInputs } from '../../jobs/inputs.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
-import { type RunChange, withRunChange } from '../../jobs/run.ts';
+import { type RunOverrides, withRunOverrides } from '../../jobs/run.ts';
 import { secretsOfCaller, secretsOfJob } from '../../jobs/secrets/named-secrets.ts';
-import { startsBy } from '../../jobs/starts-by.ts';
+import { triggersOf } from '../../jobs/starts-by.ts';
 import { readVariables } from '../../jobs/variables.ts';
-import type { Intent, JobResult, WantedJob } from '../../scheduler/state/intent.ts';
+import type { DesiredJob, Intent, JobResult } from '../../scheduler/state/intent.ts';
 import type { TokenLimits } from '../../scheduler/state/record-rows.ts';
 import type { JobView } from '../../scheduler/state/views.ts';
 import type { Backend } from '../backend/backend.ts';
-import type { JobMark } from '../backend/list-jobs.ts';
-import { fits, fitsLabel, fitsNode, fitsSecret, mayRunAs } from './limits.ts';
+import type { JobScopeFields } from '../backend/list-jobs.ts';
+import { coversJob, coversLabel, coversNode, coversSecret, mayRunAs } from './limits.ts';
 
-interface Judging {
+interface ScopeCheck {
   readonly backend: Backend;
   readonly limits: TokenLimits;
   /** `what` is the target, such as `job x`. `why` replaces the default description of the scope. */
@@ -27,53 +27,53 @@ interface Judging {
 const SCOPE_LENGTH = 32;
 
 /** Returns the intent, possibly with added preconditions, or throws `forbidden`. */
-export async function judged<Wanted extends Intent>(judging: Judging, intent: Wanted): Promise<Wanted> {
-  const { backend, limits, refuse } = judging;
+export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, intent: Wanted): Promise<Wanted> {
+  const { backend, limits, refuse } = check;
   switch (intent.type) {
     case 'put-job':
-      return { ...intent, ...(await judgedPut(judging, intent)) };
+      return { ...intent, ...(await authorizePut(check, intent)) };
     case 'delete-job':
     case 'toggle-job': {
-      const stored = await ownJob(judging, intent.name);
+      const stored = await ownJob(check, intent.name);
       return stored === undefined ? intent : { expectedIndex: stored.modifiedIndex, ...intent };
     }
     case 'run-job': {
-      const stored = await ownJob(judging, intent.name);
+      const stored = await ownJob(check, intent.name);
       const { change } = intent;
       if (stored === undefined) return intent;
-      judgeRun(judging, stored.job, change);
+      authorizeRun(check, stored.job, change);
       if (change === undefined || !changesCode(stored.job, change)) return intent;
       // A later update by key must not hand this command the secrets or nodes of another caller.
       const scope = sha256Hex(JSON.stringify([limits.secrets, limits.nodes])).slice(0, SCOPE_LENGTH);
       return { ...intent, change: { ...change, supplied: { scope } } };
     }
     case 'run-jobs': {
-      const stored = await ownJob(judging, intent.name);
-      if (stored !== undefined) for (const { change } of intent.runs) judgeRun(judging, stored.job, change);
+      const stored = await ownJob(check, intent.name);
+      if (stored !== undefined) for (const { change } of intent.runs) authorizeRun(check, stored.job, change);
       return intent;
     }
     case 'stop-run':
       // Throws if the run is out of scope.
-      await judging.backend.run(intent.run);
+      await check.backend.run(intent.run);
       return intent;
     case 'drain-node':
     case 'undrain-node': {
       const { items } = await backend.members();
       const named = items.filter(({ name, node }) => name === intent.name || node.startsWith(intent.name));
-      if (!named.every((node) => fitsNode(limits, node))) throw refuse(`node ${intent.name}`);
+      if (!named.every((node) => coversNode(limits, node))) throw refuse(`node ${intent.name}`);
       return intent;
     }
     case 'set-pause': {
       const { of } = intent;
-      if (of.type === 'job') await ownJob(judging, of.name);
-      else if (of.type === 'all' || !fitsLabel(limits, of.label))
+      if (of.type === 'job') await ownJob(check, of.name);
+      else if (of.type === 'all' || !coversLabel(limits, of.label))
         throw refuse(of.type === 'all' ? 'all jobs' : `all jobs with ${of.label.join('=')}`);
       return intent;
     }
     case 'take-job':
     case 'unquarantine-job':
     case 'forget-runs':
-      await ownJob(judging, intent.name);
+      await ownJob(check, intent.name);
       return intent;
     case 'note-results':
     case 'restore':
@@ -89,20 +89,20 @@ export async function judged<Wanted extends Intent>(judging: Judging, intent: Wa
 }
 
 /** Only the overrides need checking: without them, the job runs as its owners defined it. */
-function judgeRun(judging: Judging, own: Job, change: RunChange = {}): void {
-  const { limits, refuse } = judging;
+function authorizeRun(check: ScopeCheck, own: Job, change: RunOverrides = {}): void {
+  const { limits, refuse } = check;
   const { tags } = change;
   const job = tags === undefined ? own : { ...own, tags };
-  if (!fits(limits, job)) throw refuse(`job ${job.name} on other nodes`);
-  mustNameOwnSecrets(judging, job, secretsOfCaller(change));
+  if (!coversJob(limits, job)) throw refuse(`job ${job.name} on other nodes`);
+  requireSecretsInScope(check, job, secretsOfCaller(change));
   if (!changesCode(job, change)) return;
   if (!mayRunAs(limits, job)) throw refuse(`another command in job ${job.name}`, suWhy(limits));
   // A different command could leak the job's secrets.
-  mustNameOwnSecrets(judging, job, secretsOfJob(withRunChange(job, change)));
+  requireSecretsInScope(check, job, secretsOfJob(withRunOverrides(job, change)));
 }
 
 /** Whether the overrides control what runs: a command, or environment variables other than valid job inputs. */
-function changesCode({ inputs }: Job, { executorConfig }: RunChange): boolean {
+function changesCode({ inputs }: Job, { executorConfig }: RunOverrides): boolean {
   const { command, env = '' } = executorConfig ?? {};
   const variables = readVariables(String(env));
   if (command !== undefined || typeof variables === 'string') return true;
@@ -111,45 +111,45 @@ function changesCode({ inputs }: Job, { executorConfig }: RunChange): boolean {
 }
 
 /** Authorizes each job separately. Returns the allowed jobs in `left`, and the refusals by index. */
-export async function judgedList(judging: Judging, jobs: readonly WantedJob[]) {
+export async function authorizeJobList(check: ScopeCheck, jobs: readonly DesiredJob[]) {
   const wanted = new Map(jobs.map(({ job }) => [job.name, fullJob(job)]));
   const refusals = new Map<number, JobResult>();
-  const left: WantedJob[] = [];
+  const left: DesiredJob[] = [];
   const names = new Set<string>();
-  for (const [place, one] of jobs.entries()) {
+  for (const [index, one] of jobs.entries()) {
     try {
-      const own = await judgedPut(judging, one, wanted);
+      const own = await authorizePut(check, one, wanted);
       // A later put of the same name must not expect the version that the earlier one replaces.
       left.push(names.has(one.job.name) ? one : own);
       names.add(one.job.name);
     } catch (error) {
       const { code, message } = error as CodedError;
       if (code !== 'forbidden') throw error;
-      refusals.set(place, { type: 'refused', code, message });
+      refusals.set(index, { type: 'refused', code, message });
     }
   }
   return { left, refusals };
 }
 
 /** `beside` holds the other jobs of the same list, which may be parents. */
-async function judgedPut(
-  judging: Judging,
-  wanted: WantedJob,
-  beside: ReadonlyMap<string, JobMark> = new Map(),
-): Promise<WantedJob> {
-  const { backend, limits, refuse } = judging;
+async function authorizePut(
+  check: ScopeCheck,
+  wanted: DesiredJob,
+  beside: ReadonlyMap<string, JobScopeFields> = new Map(),
+): Promise<DesiredJob> {
+  const { backend, limits, refuse } = check;
   const job = fullJob(wanted.job);
-  if (!fits(limits, job)) throw refuse(`job ${job.name} as submitted`);
+  if (!coversJob(limits, job)) throw refuse(`job ${job.name} as submitted`);
   if (!mayRunAs(limits, job)) throw refuse(`job ${job.name} as submitted`, suWhy(limits));
-  mustNameOwnSecrets(judging, job, secretsOfJob(job));
-  const stored = await ownJob(judging, job.name);
-  const heard = stored === undefined ? [] : startsBy(stored.job).subjects;
-  const subject = startsBy(job).subjects.find((one) => !heard.includes(one));
+  requireSecretsInScope(check, job, secretsOfJob(job));
+  const stored = await ownJob(check, job.name);
+  const storedSubjects = stored === undefined ? [] : triggersOf(stored.job).subjects;
+  const subject = triggersOf(job).subjects.find((one) => !storedSubjects.includes(one));
   if (subject !== undefined) throw refuse(`subject ${subject} of NATS`, 'its messages may be intended for other jobs');
-  const known = stored === undefined ? [] : startsBy(stored.job).parents;
-  for (const name of startsBy(job).parents.filter((parent) => !known.includes(parent))) {
+  const known = stored === undefined ? [] : triggersOf(stored.job).parents;
+  for (const name of triggersOf(job).parents.filter((parent) => !known.includes(parent))) {
     const parent = beside.get(name);
-    if (parent !== undefined && !fits(limits, parent)) throw refuse(`job ${name} as a parent`);
+    if (parent !== undefined && !coversJob(limits, parent)) throw refuse(`job ${name} as a parent`);
     // Check the stored parent too, since its own update may be denied.
     await backend.job(name);
   }
@@ -158,12 +158,12 @@ async function judgedPut(
 }
 
 /** Throws if the job is out of scope. */
-async function ownJob({ backend }: Judging, name: string): Promise<JobView | undefined> {
+async function ownJob({ backend }: ScopeCheck, name: string): Promise<JobView | undefined> {
   return (await backend.job(name))?.job;
 }
 
-function mustNameOwnSecrets({ limits, refuse }: Judging, job: Job, named: readonly string[]): void {
-  const foreign = named.find((name) => !fitsSecret(limits, name));
+function requireSecretsInScope({ limits, refuse }: ScopeCheck, job: Job, named: readonly string[]): void {
+  const foreign = named.find((name) => !coversSecret(limits, name));
   if (foreign === undefined) return;
   const { secrets = [] } = limits;
   const why = secrets.length === 0 ? 'its jobs may not use secrets' : `its jobs may name ${secrets.join(', ')}`;

@@ -2,11 +2,14 @@
 import type { Job } from '../../jobs/job.ts';
 import { parseTags, type Tags, tagsOfNode } from '../../jobs/placement.ts';
 import type { TokenLimits } from '../../scheduler/state/record-rows.ts';
-import type { JobMark } from '../backend/list-jobs.ts';
+import type { JobScopeFields } from '../backend/list-jobs.ts';
 
 /** Matches the job's name, labels and node tags. */
-export function fits({ jobs, labels = {}, nodes = {} }: TokenLimits, { name, metadata, tags }: JobMark): boolean {
-  if (jobs !== undefined && !jobs.some((pattern) => fitsPattern(name, pattern))) return false;
+export function coversJob(
+  { jobs, labels = {}, nodes = {} }: TokenLimits,
+  { name, metadata, tags }: JobScopeFields,
+): boolean {
+  if (jobs !== undefined && !jobs.some((pattern) => matchesGlob(name, pattern))) return false;
   if (!hasAll(metadata, labels)) return false;
   if (Object.keys(nodes).length === 0) return true;
   const asked = parseTags(tags);
@@ -14,7 +17,7 @@ export function fits({ jobs, labels = {}, nodes = {} }: TokenLimits, { name, met
 }
 
 /** Glob match in which `*` matches any text. Runs in one pass, without backtracking. */
-export function fitsPattern(name: string, pattern: string): boolean {
+export function matchesGlob(name: string, pattern: string): boolean {
   const [first = '', ...rest] = pattern.split('*');
   const last = rest.pop();
   if (last === undefined) return name === pattern;
@@ -39,17 +42,17 @@ export function mayRunAs(
 }
 
 /** Whether the token's jobs may use the secret. */
-export function fitsSecret({ secrets = [] }: TokenLimits, name: string): boolean {
-  return secrets.some((pattern) => fitsPattern(name, pattern));
+export function coversSecret({ secrets = [] }: TokenLimits, name: string): boolean {
+  return secrets.some((pattern) => matchesGlob(name, pattern));
 }
 
 /** Whether the token may drain the node. This requires a `nodes` scope that the node matches. */
-export function fitsNode({ nodes }: TokenLimits, node: Parameters<typeof tagsOfNode>[0]): boolean {
+export function coversNode({ nodes }: TokenLimits, node: Parameters<typeof tagsOfNode>[0]): boolean {
   return nodes !== undefined && hasAll(tagsOfNode(node), nodes);
 }
 
 /** Whether the scope covers every job with this label, including future ones. */
-export function fitsLabel(
+export function coversLabel(
   { jobs, labels = {}, nodes }: TokenLimits,
   [name, value]: readonly [string, string],
 ): boolean {
@@ -64,7 +67,7 @@ function hasAll(owned: Tags | null, wanted: Tags): boolean {
 }
 
 /** Describes a scope, such as `jobs backup-* with label team=db`. */
-export function limitWords({ jobs, labels = {}, nodes = {} }: TokenLimits): string {
+export function describeScope({ jobs, labels = {}, nodes = {} }: TokenLimits): string {
   const named = jobs === undefined ? 'jobs' : `jobs ${jobs.join(', ')}`;
   const pairs = (map: Tags): string =>
     Object.entries(map)

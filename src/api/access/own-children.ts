@@ -2,7 +2,7 @@
 import type { JobView } from '../../scheduler/state/views.ts';
 import type { Failed, Submitted } from '../backend/backend.ts';
 
-interface OwnChildren {
+interface DependentsFilter {
   readonly view: (job: JobView) => Promise<JobView>;
   readonly submitted: (result: Submitted | Failed) => Promise<Submitted | Failed>;
 }
@@ -11,8 +11,10 @@ interface OwnChildren {
 const CHILD = /(?<=is the parent of )'([^']*)'/;
 
 /** `ownNames` returns those of the names that belong to the token's jobs. */
-export function withOwnChildren(ownNames: (names: readonly string[]) => Promise<ReadonlySet<string>>): OwnChildren {
-  const view: OwnChildren['view'] = async (job) => {
+export function scopeDependents(
+  ownNames: (names: readonly string[]) => Promise<ReadonlySet<string>>,
+): DependentsFilter {
+  const view: DependentsFilter['view'] = async (job) => {
     if (job.dependentJobs.length === 0) return job;
     const own = await ownNames(job.dependentJobs);
     return { ...job, dependentJobs: job.dependentJobs.filter((name) => own.has(name)) };
@@ -21,7 +23,7 @@ export function withOwnChildren(ownNames: (names: readonly string[]) => Promise<
     ...result,
     job: await view(result.job),
   });
-  const submitted: OwnChildren['submitted'] = async (result) => {
+  const submitted: DependentsFilter['submitted'] = async (result) => {
     switch (result.type) {
       case 'job':
         return inResult(result);

@@ -1,34 +1,41 @@
 /** Handlers for `whoami` and for listing, creating and revoking tokens. */
-import { CodedError, type Fault } from '../../base/errors.ts';
+import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { nearestName } from '../../base/nearest-name.ts';
-import { callerText } from '../../jobs/caller.ts';
+import { formatCaller } from '../../jobs/caller.ts';
 import { type WallClock, writeInstant } from '../../jobs/instant.ts';
 import type { Json } from '../../jobs/job.ts';
 import { readUntil } from '../../jobs/pause.ts';
-import { parseTags, tagValueFault } from '../../jobs/placement.ts';
+import { parseTags, validateSelector } from '../../jobs/placement.ts';
 import type { Role } from '../../jobs/role.ts';
 import type { RecordChange, Records, TokenLimits } from '../../scheduler/state/record-rows.ts';
-import { type Access, type Answer, type ApiContext, type Call, clockIn, warningHeader } from '../call.ts';
+import {
+  type Access,
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  wallClockIn,
+  warningHeader,
+} from '../call.ts';
 import { parseJson, shorten, shortenValue } from '../json-text.ts';
-import { OPERATIONS, QUERY_EVERYWHERE } from '../operation-table.ts';
-import { FAULTS_MAX, invalid } from '../problem.ts';
+import { COMMON_QUERY, OPERATIONS } from '../operation-table.ts';
+import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import type { TokenAnswer, Whoami } from '../rows/access-answers.ts';
-import { done, submit } from '../submit.ts';
+import { expectResult, submit } from '../submit.ts';
 import { writeInstantOrNull } from '../views-json.ts';
-import type { Rights } from './identify.ts';
+import type { CallerPermissions } from './identify.ts';
 import { makeToken } from './token-text.ts';
 import type { Token } from './tokens.ts';
 
-export const ACCESS = {
+export const ACCESS_HANDLERS = {
   whoami: whoAmI,
   'token-list': listTokens,
   'token-create': createToken,
   'token-revoke': revokeToken,
 };
 
-async function whoAmI(_context: ApiContext, { by, rights }: Call): Promise<Answer> {
-  const { role, token } = rights as Rights;
+async function whoAmI(_context: ApiContext, { by, rights }: ApiRequest): Promise<ApiResponse> {
+  const { role, token } = rights as CallerPermissions;
   const body: Whoami = {
     name: token?.name ?? by?.name ?? '',
     token: token?.name ?? null,
@@ -37,43 +44,48 @@ async function whoAmI(_context: ApiContext, { by, rights }: Call): Promise<Answe
   return { status: 200, headers: {}, body };
 }
 
-async function listTokens({ backend }: ApiContext): Promise<Answer> {
+async function listTokens({ backend }: ApiContext): Promise<ApiResponse> {
   return { status: 200, headers: {}, body: (await backend.tokens()).map(writeToken) };
 }
 
-async function createToken(context: ApiContext, call: Call): Promise<Answer> {
-  const { name } = call;
-  const wish = readTokenWish(call.body, clockIn(context));
+async function createToken(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { name } = request;
+  const requested = readTokenRequest(request.body, wallClockIn(context));
   const text = makeToken();
   const hash = sha256Hex(text);
-  await setToken(context, call, { name, value: { hash, ...wish }, isNew: true }, hash).catch((error: unknown) => {
-    if (!(error instanceof CodedError && (error.code === 'request-id-reused' || error.code === 'conflict')))
-      throw error;
-    // This also covers a retry whose first response, with the token in it, was lost.
-    const advice = `revoke it, or choose another name: carillon token revoke ${name}`;
-    throw new CodedError('conflict', `token '${name}' already exists, and its value cannot be shown again: ${advice}`);
-  });
+  await setToken(context, request, { name, value: { hash, ...requested }, isNew: true }, hash).catch(
+    (error: unknown) => {
+      if (!(error instanceof CodedError && (error.code === 'request-id-reused' || error.code === 'conflict')))
+        throw error;
+      // This also covers a retry whose first response, with the token in it, was lost.
+      const advice = `revoke it, or choose another name: carillon token revoke ${name}`;
+      throw new CodedError(
+        'conflict',
+        `token '${name}' already exists, and its value cannot be shown again: ${advice}`,
+      );
+    },
+  );
   const made = (await context.backend.tokens()).find((token) => token.value.hash === hash);
   if (made === undefined) throw new CodedError('conflict', `token '${name}' was revoked concurrently`);
   const body = { ...writeToken(made), token: text };
-  return { status: 201, headers: warningHeader(openDoors(context.access)), body };
+  return { status: 201, headers: warningHeader(unprotectedTransportWarnings(context.access)), body };
 }
 
-async function revokeToken(context: ApiContext, call: Call): Promise<Answer> {
-  const { name } = call;
-  await setToken(context, call, { name, value: null }, '');
+async function revokeToken(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { name } = request;
+  await setToken(context, request, { name, value: null }, '');
   return listTokens(context);
 }
 
 type TokenChange = Omit<Extract<RecordChange, { readonly kind: 'token' }>, 'kind'>;
 
-async function setToken(context: ApiContext, call: Call, change: TokenChange, body: string): Promise<void> {
-  done(await submit(context, call, { type: 'set-record', kind: 'token', ...change }, { body }), 'record');
+async function setToken(context: ApiContext, request: ApiRequest, change: TokenChange, body: string): Promise<void> {
+  expectResult(await submit(context, request, { type: 'set-record', kind: 'token', ...change }, { body }), 'record');
   await context.access.tokens.renew();
 }
 
 function writeToken({ name, value, createdMs, by }: Token): TokenAnswer {
-  const signature = by === undefined ? {} : { by: callerText(by) };
+  const signature = by === undefined ? {} : { by: formatCaller(by) };
   return { name, ...writeRights(value), created_at: writeInstant(createdMs), ...signature };
 }
 
@@ -82,7 +94,7 @@ function writeRights({ role, limits = {}, expiresMs }: Records['token']) {
 }
 
 /** Warns about transports that require no token, which the token's creator may assume are protected. */
-function openDoors({ apiToken, natsRole }: Access): readonly string[] {
+function unprotectedTransportWarnings({ apiToken, natsRole }: Access): readonly string[] {
   const http =
     'HTTP requests without a token still have full access on this server: to require a token, start each server with --api-token-file';
   const nats = `NATS requests without a token still have the role ${natsRole} on this server: to change that, start each server with --nats-role`;
@@ -91,7 +103,7 @@ function openDoors({ apiToken, natsRole }: Access): readonly string[] {
 
 const { fields: FIELDS } = OPERATIONS['token-create'];
 /** Other fields that the body can contain over NATS. */
-const BESIDE = ['name', 'id', ...Object.keys(QUERY_EVERYWHERE)];
+const ENVELOPE_FIELDS = ['name', 'id', ...Object.keys(COMMON_QUERY)];
 const LIST_MAX = 100;
 const TEXT_MAX = 255;
 const PATTERN = /^[\p{Ll}\p{Lo}\p{Lm}\p{M}\p{N}_*-]+$/u;
@@ -101,20 +113,20 @@ const EXPIRES = 'a future time, such as 90d, 12h or 2027-12-24T18:00:00Z';
 type Fail = (field: string, value: Json, allowed: string, message?: string) => void;
 
 /** Rejects unknown fields, so that a typo cannot widen a token. Throws `invalid` with all validation errors. */
-function readTokenWish(body: Uint8Array, clock: WallClock): Omit<Records['token'], 'hash'> {
+function readTokenRequest(body: Uint8Array, clock: WallClock): Omit<Records['token'], 'hash'> {
   const sent = body.byteLength === 0 ? {} : parseJson(body);
   if (sent === null || typeof sent !== 'object' || Array.isArray(sent))
     throw invalid('the token', [
       { field: '', value: null, allowed: '{"role": "viewer"}', message: 'is not a JSON object' },
     ]);
   const given = Object.fromEntries(Object.entries(sent).filter(([, value]) => value !== null && value !== ''));
-  const faults: Fault[] = [];
+  const faults: ValidationError[] = [];
   const fail: Fail = (field, value, allowed, message = 'is not allowed') => {
     faults.push({ field: shorten(field, TEXT_MAX), value: shortenValue(value), allowed, message });
   };
   const names = Object.keys(FIELDS);
   for (const [field, value] of Object.entries(given))
-    if (!Object.hasOwn(FIELDS, field) && !BESIDE.includes(field))
+    if (!Object.hasOwn(FIELDS, field) && !ENVELOPE_FIELDS.includes(field))
       fail(field, value, nearestName(field, names) ?? names.join(', '), 'is not a field of a token');
 
   const role = readRole(given['role'], fail);
@@ -127,7 +139,7 @@ function readTokenWish(body: Uint8Array, clock: WallClock): Omit<Records['token'
       'viewer, runner or operator',
       'cannot be restricted: an admin could create an unrestricted token',
     );
-  if (faults.length > 0) throw invalid('the token', faults.slice(0, FAULTS_MAX));
+  if (faults.length > 0) throw invalid('the token', faults.slice(0, VALIDATION_ERRORS_MAX));
   return {
     role,
     ...(limits === undefined ? {} : { limits }),
@@ -182,7 +194,7 @@ function readNodes(given: Json, fail: Fail): Readonly<Record<string, string>> {
   const parsed = parseTags(tags);
   if (parsed.type === 'fault' || parsed.count !== null) fail('nodes', given, 'tags without a count');
   for (const [tag, value] of Object.entries(tags)) {
-    const fault = tagValueFault(tag, value);
+    const fault = validateSelector(tag, value);
     if (fault !== null || value.startsWith('!') || value.includes('|')) fail(`nodes.${tag}`, value, 'one value');
   }
   return tags;

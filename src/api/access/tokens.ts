@@ -8,7 +8,7 @@ import type { Backend } from '../backend/backend.ts';
 export type Token = RecordRow<'token'>;
 type Source = Pick<Backend, 'tokens' | 'recordsIndex' | 'listen' | 'catchUp'>;
 
-export class Tokens {
+export class TokenCache {
   readonly #backend: Source;
   #byHash: ReadonlyMap<string, Token> = new Map();
   /** A lower bound on the record index that the cache reflects. */
@@ -16,7 +16,7 @@ export class Tokens {
   #isListening = false;
   #isStale = true;
   #reading: Promise<void> | null = null;
-  #asking: Promise<void> = Promise.resolve();
+  #catchingUp: Promise<void> = Promise.resolve();
   #next: Promise<void> | null = null;
   /** One for each waiting request, with the hash of its token. */
   readonly #watchers = new Map<() => void, string>();
@@ -29,18 +29,18 @@ export class Tokens {
   async find(hash: string): Promise<Token | undefined> {
     const known = await this.look(hash);
     if (known !== undefined) return known;
-    await this.#newest();
+    await this.#catchUp();
     this.#isStale = true;
     return this.look(hash);
   }
 
   /** Coalesces catch-ups. Callers wait for the next one, since the one in flight may have started too early. */
-  #newest(): Promise<void> {
-    this.#next ??= this.#asking.then(() => {
+  #catchUp(): Promise<void> {
+    this.#next ??= this.#catchingUp.then(() => {
       this.#next = null;
-      const asking = this.#backend.catchUp();
-      this.#asking = asking.catch(() => {});
-      return asking;
+      const catchingUp = this.#backend.catchUp();
+      this.#catchingUp = catchingUp.catch(() => {});
+      return catchingUp;
     });
     return this.#next;
   }

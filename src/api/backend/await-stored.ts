@@ -9,7 +9,7 @@ import type { StoredAnswer } from '../../scheduler/storage/storing.ts';
 import type { DiskReader } from './disk-reader.ts';
 
 const READ_MS = 5_000;
-const FOLLOW_MS = 5;
+const POLL_MS = 5;
 
 /** Waits until everything this server has applied is on disk, and returns that index. Throws on timeout. */
 export async function awaitStored(
@@ -42,10 +42,10 @@ export async function readJob(
  */
 async function awaitReplaced(reader: DiskReader, clock: Clock, index: number): Promise<number> {
   const least = Math.max(1, index);
-  for (let waitedMs = 0; (reader.get<MetaRow>(keys.meta)?.appliedIndex ?? 0) < least; waitedMs += FOLLOW_MS) {
+  for (let waitedMs = 0; (reader.get<MetaRow>(keys.meta)?.appliedIndex ?? 0) < least; waitedMs += POLL_MS) {
     if (waitedMs >= READ_MS)
       throw new CodedError('deadline', 'the state was replaced and cannot be read yet: try again');
-    await pauseOn(clock, FOLLOW_MS);
+    await pauseOn(clock, POLL_MS);
   }
   return index;
 }

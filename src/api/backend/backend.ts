@@ -4,10 +4,10 @@
  */
 
 import type { BackupItem } from '../../backup/backup-format.ts';
-import type { BackupWanted } from '../../backup/state-items.ts';
+import type { BackupScope } from '../../backup/state-items.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import type { MembershipAnswer, MembershipRequest } from '../../calls/membership-requests.ts';
-import type { OutputPart, PartWanted } from '../../executors/executor.ts';
+import type { OutputPart, OutputRange } from '../../executors/executor.ts';
 import type { LiveNode } from '../../jobs/job-check.ts';
 import type { SharedLimit } from '../../jobs/shared-limit.ts';
 import type { Staleness } from '../../jobs/staleness.ts';
@@ -20,16 +20,16 @@ import type { ClusterSettings } from '../../scheduler/state/settings.ts';
 import type { ExecutionView, FireView, JobView, NodeView, RunView } from '../../scheduler/state/views.ts';
 import type { Check } from '../health-checks.ts';
 import type { ChangeListener } from './change-feed.ts';
-import type { EndedCount } from './count-ended.ts';
+import type { FinishedCount } from './count-ended.ts';
 import type { StartsRange } from './count-starts.ts';
 import type { AuditFilter, AuditPage } from './list-audit.ts';
 import type { ExecutionOrder } from './list-executions.ts';
 import type { FailureFilter, FailuresPage } from './list-failures.ts';
 import type { JobFilter, Page } from './list-jobs.ts';
-import type { MessageFilter, MessagesPage } from './list-messages.ts';
+import type { NotificationFilter, NotificationsPage } from './list-messages.ts';
 import type { RunFilter, RunsPage } from './list-runs.ts';
 import type { MissedRange, MissedTimes } from './missed-times.ts';
-import type { NominalTime } from './nominal-time.ts';
+import type { ScheduledTime } from './nominal-time.ts';
 import type { FireRange } from './read-fires.ts';
 import type { VersionView } from './read-versions.ts';
 
@@ -112,8 +112,8 @@ export interface Backend {
   /** The last `bytesMax` bytes of the stored output, or undefined if it is not found in time. */
   output(execution: string, bytesMax: number, search: OutputSearch): Promise<Uint8Array | undefined>;
   /** Reads live output from a node. Null if the execution is not there or the node does not respond. */
-  outputPart(node: string, wanted: PartWanted): Promise<OutputPart | null>;
-  /** With `isFolding`, `unplanned` lists the unscheduled runs in the same range. */
+  outputPart(node: string, wanted: OutputRange): Promise<OutputPart | null>;
+  /** With `isMerging`, `unplanned` lists the unscheduled runs in the same range. */
   fires(
     job: string,
     range: FireRange,
@@ -123,7 +123,7 @@ export interface Backend {
   /** Scheduled times that did not run and have not been backfilled. */
   missed(job: string, range: MissedRange): Promise<(MissedTimes & Indexed) | undefined>;
   /** If `atMs` is null, returns the latest scheduled time that has an outcome. */
-  nominalTime(job: string, atMs: number | null): Promise<(NominalTime & Indexed) | undefined>;
+  nominalTime(job: string, atMs: number | null): Promise<(ScheduledTime & Indexed) | undefined>;
   runs(job: string): Promise<(Page<RunView> & Indexed) | undefined>;
   /** Runs across jobs. Undefined if the filter names an unknown job. */
   allRuns(filter: RunFilter): Promise<(RunsPage & Indexed) | undefined>;
@@ -131,11 +131,11 @@ export interface Backend {
   audit(filter: AuditFilter): Promise<AuditPage & Indexed>;
   /** Versions of an existing or recently deleted job, newest first. */
   versions(job: string): Promise<{ readonly versions: readonly VersionView[] } & Indexed>;
-  messages(filter: MessageFilter): Promise<MessagesPage & Indexed>;
+  messages(filter: NotificationFilter): Promise<NotificationsPage & Indexed>;
   /** Counts the scheduled starts in each time step. */
   starts(range: StartsRange, nowMs: number): Promise<{ readonly counts: readonly number[] } & Indexed>;
   /** Counts the finished runs in each time step. */
-  ended(range: StartsRange): Promise<readonly EndedCount[]>;
+  ended(range: StartsRange): Promise<readonly FinishedCount[]>;
   settings(): Promise<ClusterSettings>;
   /** The log index of the last record change (token, secret, calendar) on disk. */
   recordsIndex(): number;
@@ -162,7 +162,7 @@ export interface Backend {
   /** Null if reads that start now are up to date; see `freshness.ts`. Throws if reads would be refused. */
   staleness(): Promise<Staleness | null>;
   /** Streams this server's state for a backup file. Throws `overloaded`. */
-  backup(wanted: BackupWanted): Promise<AsyncGenerator<readonly BackupItem[]>>;
+  backup(wanted: BackupScope): Promise<AsyncGenerator<readonly BackupItem[]>>;
   /** Subscribes to changes on disk, by job name, starting with "all changed". Returns an unsubscribe function. */
   listen(listener: ChangeListener): () => void;
   health(): Promise<HealthView>;

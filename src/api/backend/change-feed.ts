@@ -8,7 +8,7 @@ import type { Actor } from '../../actors/actor.ts';
 import type { StateEvent } from '../../scheduler/state/event.ts';
 import { keys } from '../../scheduler/state/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/rows.ts';
-import { ALL_CHANGED, type Changes, isNothing, NOTHING_CHANGED } from '../../scheduler/storage/changes.ts';
+import { ALL_CHANGED, type Changes, hasNoChanges, NOTHING_CHANGED } from '../../scheduler/storage/changes.ts';
 import type { ConfigurationMessage, Progress } from '../../scheduler/storage/state-actor.ts';
 import type { DiskReader } from './disk-reader.ts';
 
@@ -44,16 +44,16 @@ export class ChangeFeed {
     const newLeader = `${leader} ${term} ${isReady}`;
     const isOtherLeader = newLeader !== this.#leader;
     this.#leader = newLeader;
-    if (isOtherLeader) this.#tell({ ...(changes ?? NOTHING_CHANGED), nodes: true, cluster: true });
-    else if (changes !== undefined) this.#tell(changes);
+    if (isOtherLeader) this.#notify({ ...(changes ?? NOTHING_CHANGED), nodes: true, cluster: true });
+    else if (changes !== undefined) this.#notify(changes);
   }
 
   hearConfiguration(): void {
-    this.#tell({ ...NOTHING_CHANGED, cluster: true });
+    this.#notify({ ...NOTHING_CHANGED, cluster: true });
   }
 
-  #tell(changes: Changes): void {
-    if (isNothing(changes)) return;
+  #notify(changes: Changes): void {
+    if (hasNoChanges(changes)) return;
     for (const listener of this.#listeners) listener(changes, this.#index);
   }
 }
@@ -105,7 +105,7 @@ export function createBackendActor(listeners: {
 
 /** Above this many changed jobs, an event says `all` and clients reload everything. */
 export const NAMED_JOBS_MAX = 200;
-const KEPT_MAX = 10_000;
+const CACHE_MAX = 10_000;
 
 /** Translates job UIDs in changes to names, once for all listeners. Also knows the names of just-deleted jobs. */
 export class JobNames {
@@ -127,7 +127,7 @@ export class JobNames {
   /** Evicts the oldest entry when full. */
   keep(uid: string, name: string): void {
     const [oldest] = this.#names.keys();
-    if (this.#names.size >= KEPT_MAX && oldest !== undefined) this.#names.delete(oldest);
+    if (this.#names.size >= CACHE_MAX && oldest !== undefined) this.#names.delete(oldest);
     this.#names.set(uid, name);
   }
 

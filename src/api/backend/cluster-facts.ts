@@ -1,5 +1,5 @@
 import type { LiveNode } from '../../jobs/job-check.ts';
-import { executorsOf, nameableExecutors } from '../../jobs/node-executors.ts';
+import { executorsOf, selectableExecutors } from '../../jobs/node-executors.ts';
 import { tagsOfNode } from '../../jobs/placement.ts';
 import { KNOWN_LEVEL } from '../../scheduler/state/feature-level.ts';
 import { keys } from '../../scheduler/state/row-keys.ts';
@@ -9,27 +9,27 @@ import { EMPTY_META } from '../../scheduler/state/state.ts';
 import type { Backend } from './backend.ts';
 import type { DiskReader } from './disk-reader.ts';
 
-type Facts = ReturnType<Backend['facts']>;
+type ClusterInfo = ReturnType<Backend['facts']>;
 
 /** Caches cluster information for request validation and warnings, where slightly stale data is acceptable. */
-export class ClusterFacts {
+export class ClusterInfoCache {
   readonly #reader: DiskReader;
   #index = 0;
-  #facts: Facts;
+  #info: ClusterInfo;
 
   constructor(reader: DiskReader, cluster: string) {
     this.#reader = reader;
     const { defaultZone, defaultTargets } = DEFAULT_CLUSTER_SETTINGS;
-    this.#facts = { cluster, defaultZone, defaultTargets, nodes: null, executors: [], level: 1 };
+    this.#info = { cluster, defaultZone, defaultTargets, nodes: null, executors: [], level: 1 };
   }
 
   /** The feature level decides what a request may store, so it is re-read until it reaches this build's maximum. */
-  get newest(): Facts {
-    if (this.#facts.level < KNOWN_LEVEL) {
+  get newest(): ClusterInfo {
+    if (this.#info.level < KNOWN_LEVEL) {
       const { featureLevel: level } = this.#reader.get<MetaRow>(keys.meta) ?? EMPTY_META;
-      this.#facts = { ...this.#facts, level };
+      this.#info = { ...this.#info, level };
     }
-    return this.#facts;
+    return this.#info;
   }
 
   /** Cheap if nothing has been stored since the last refresh. */
@@ -39,13 +39,13 @@ export class ClusterFacts {
     const nodes: LiveNode[] = [];
     const known = new Set<string>();
     await this.#reader.each<NodeRow>('node/', 'node0', (row) => {
-      for (const executor of nameableExecutors(row)) known.add(executor);
+      for (const executor of selectableExecutors(row)) known.add(executor);
       if (row.isOpen && row.slots > 0)
         nodes.push({ isServer: row.isServer, tags: tagsOfNode(row), executors: executorsOf(row) });
     });
     const { settings, featureLevel: level } = meta ?? EMPTY_META;
     const { defaultZone, defaultTargets } = settings;
-    this.#facts = { ...this.#facts, defaultZone, defaultTargets, nodes, executors: [...known], level };
+    this.#info = { ...this.#info, defaultZone, defaultTargets, nodes, executors: [...known], level };
     this.#index = meta?.appliedIndex ?? 0;
   }
 }

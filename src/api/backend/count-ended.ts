@@ -3,7 +3,7 @@ import type { StartsRange } from './count-starts.ts';
 import type { DiskReader } from './disk-reader.ts';
 import { endedRuns, jobMatcher } from './list-runs.ts';
 
-export interface EndedCount {
+export interface FinishedCount {
   readonly succeeded: number;
   readonly failed: number;
 }
@@ -11,10 +11,10 @@ export interface EndedCount {
 /** Only this many of the newest runs are counted. */
 const RUNS_MAX = 1_000_000;
 
-export async function countEnded(
+export async function countFinished(
   reader: DiskReader,
   { fromMs, stepMs, steps, fits }: StartsRange,
-): Promise<readonly EndedCount[]> {
+): Promise<readonly FinishedCount[]> {
   const counts = Array.from({ length: steps }, () => ({ succeeded: 0, failed: 0 }));
   const isOfWantedJob = jobMatcher(reader, { metadata: {}, text: '', fits });
   let runs = 0;

@@ -3,21 +3,21 @@
  * than enumerated, and only once for all jobs with the same schedule.
  */
 import { pause } from '../../base/system-clock.ts';
-import type { NamedTimes } from '../../jobs/catch-up.ts';
+import type { ScheduleInContext } from '../../jobs/catch-up.ts';
 import { lastRunMs } from '../../jobs/catch-up.ts';
 import { countInstants, nextInstant } from '../../jobs/next.ts';
-import { heldUntilMs, pausesOf, type SharedPause } from '../../jobs/pause.ts';
-import type { Timed } from '../../jobs/reading.ts';
-import { stretchesOf } from '../../jobs/timeline.ts';
+import { pausedThroughMs, pausesOf, type SharedPause } from '../../jobs/pause.ts';
+import type { ScheduledJob } from '../../jobs/reading.ts';
+import { timelinePeriods } from '../../jobs/timeline.ts';
 import type { Schedules } from '../../scheduler/leader/schedules.ts';
 import { keys } from '../../scheduler/state/row-keys.ts';
 import type { FireRow, JobRow } from '../../scheduler/state/rows.ts';
 import type { StatusRow } from '../../scheduler/state/status-row.ts';
 import type { DiskReader } from './disk-reader.ts';
 import type { JobEntry } from './job-entry.ts';
-import type { OfJobs } from './list-jobs.ts';
+import type { JobScope } from './list-jobs.ts';
 
-export interface StartsRange extends OfJobs {
+export interface StartsRange extends JobScope {
   readonly fromMs: number;
   readonly stepMs: number;
   readonly steps: number;
@@ -36,32 +36,32 @@ export async function countStarts(
   nowMs: number,
 ): Promise<readonly number[]> {
   const counts = new Array<number>(range.steps).fill(0);
-  const stretches = new Stretches(schedules, range);
+  const ranges = new TimeRanges(schedules, range);
   const { pauses } = reader;
-  let [looks, reads] = [0, 0];
+  let [visited, reads] = [0, 0];
   for (const job of jobs) {
     if (range.fits?.(job) === false) continue;
-    if (!addPast(stretches, job, range)) {
+    if (!addPast(ranges, job, range)) {
       readPast(counts, reader, schedules, job.uid, range);
       reads += 1;
     }
-    addFuture(stretches, schedules, job, pauses, range, nowMs);
-    looks += 1;
-    if (looks % JOBS_PER_TURN === 0 || reads === READS_PER_TURN) {
+    addFuture(ranges, schedules, job, pauses, range, nowMs);
+    visited += 1;
+    if (visited % JOBS_PER_TURN === 0 || reads === READS_PER_TURN) {
       reads = 0;
       await pause();
     }
   }
-  await stretches.addTo(counts);
+  await ranges.addTo(counts);
   return counts;
 }
 
 /** Time ranges by schedule, with the number of jobs that share each. */
-class Stretches {
+class TimeRanges {
   readonly #schedules: Schedules;
   readonly #range: StartsRange;
   readonly #byTiming = new Map<
-    Timed,
+    ScheduledJob,
     Map<string, { readonly afterMs: number; readonly untilMs: number; jobs: number }>
   >();
 
@@ -71,7 +71,7 @@ class Stretches {
   }
 
   /** Adds the range (after, until]. */
-  add(timing: Timed, afterMs: number, untilMs: number): void {
+  add(timing: ScheduledJob, afterMs: number, untilMs: number): void {
     const { fromMs, stepMs, steps } = this.#range;
     const [after, until] = [Math.max(afterMs, fromMs - 1), Math.min(untilMs, fromMs + steps * stepMs - 1)];
     if (until <= after) return;
@@ -84,30 +84,30 @@ class Stretches {
   }
 
   async addTo(counts: number[]): Promise<void> {
-    let looks = 0;
-    for (const [timing, stretches] of this.#byTiming) {
+    let visited = 0;
+    for (const [timing, ranges] of this.#byTiming) {
       const source = this.#schedules.sourceOf(timing, 0);
-      for (const { afterMs, untilMs, jobs } of stretches.values()) {
+      for (const { afterMs, untilMs, jobs } of ranges.values()) {
         add(counts, source, afterMs, untilMs, this.#range, jobs);
-        looks += 1;
-        if (looks % READS_PER_TURN === 0) await pause();
+        visited += 1;
+        if (visited % READS_PER_TURN === 0) await pause();
       }
     }
   }
 }
 
 /** Returns false if the index entry is not enough and the fire rows must be read. */
-function addPast(stretches: Stretches, { newest, timing }: JobEntry, { fromMs }: StartsRange): boolean {
+function addPast(ranges: TimeRanges, { newest, timing }: JobEntry, { fromMs }: StartsRange): boolean {
   if (newest === null || newest.lastMs < fromMs) return true;
   if (!newest.isCurrent || newest.firstMs > fromMs) return false;
-  if (newest.hasRun) stretches.add(timing, newest.firstMs - 1, newest.lastMs);
+  if (newest.hasRun) ranges.add(timing, newest.firstMs - 1, newest.lastMs);
   return true;
 }
 
 function readPast(counts: number[], reader: DiskReader, schedules: Schedules, uid: string, range: StartsRange): void {
   const row = reader.get<JobRow>(keys.job(uid));
   let key = reader.get<StatusRow>(keys.status(uid))?.fireHead ?? null;
-  for (let looks = 0; row !== undefined && key !== null && looks < FIRES_MAX; looks += 1) {
+  for (let visited = 0; row !== undefined && key !== null && visited < FIRES_MAX; visited += 1) {
     const fire: FireRow | undefined = reader.get<FireRow>(keys.fire(uid, key));
     if (fire === undefined || fire.lastMs < range.fromMs) return;
     if (fire.isTrigger !== true && (fire.outcome === 'ran' || fire.outcome === 'open'))
@@ -117,7 +117,7 @@ function readPast(counts: number[], reader: DiskReader, schedules: Schedules, ui
 }
 
 function addFuture(
-  stretches: Stretches,
+  ranges: TimeRanges,
   schedules: Schedules,
   { nextMs, paused, metadata, timing, runsLeft: runs = Number.POSITIVE_INFINITY }: JobEntry,
   pauses: readonly SharedPause[],
@@ -126,16 +126,16 @@ function addFuture(
 ): void {
   const endMs = fromMs + steps * stepMs - 1;
   if (nextMs === null || nextMs > endMs) return;
-  const pausedUntilMs = heldUntilMs(pausesOf({ metadata }, paused, pauses));
+  const pausedUntilMs = pausedThroughMs(pausesOf({ metadata }, paused, pauses));
   const source = { ...schedules.sourceOf(timing, 0), pausedUntilMs };
-  for (const stretch of stretchesOf(source, nowMs, lastRunMs(source, { fromMs: nowMs, toMs: endMs, runs })))
-    if (stretch.verdict === 'runs') stretches.add(timing, stretch.fromMs, stretch.toMs);
+  for (const period of timelinePeriods(source, nowMs, lastRunMs(source, { fromMs: nowMs, toMs: endMs, runs })))
+    if (period.verdict === 'runs') ranges.add(timing, period.fromMs, period.toMs);
 }
 
 /** Adds the scheduled times in (after, until] to their steps, multiplied by `jobs`. */
 function add(
   counts: number[],
-  { schedule, context }: NamedTimes,
+  { schedule, context }: ScheduleInContext,
   afterMs: number,
   untilMs: number,
   { fromMs, stepMs, steps }: StartsRange,

@@ -9,14 +9,14 @@ import type { NameRow, RunRow } from '../../scheduler/state/rows.ts';
 import { isKey } from '../../scheduler/state/run-keys.ts';
 import type { StatusRow } from '../../scheduler/state/status-row.ts';
 import type { DiskReader } from './disk-reader.ts';
-import type { RunPlace } from './run-place.ts';
+import type { RunCursor } from './run-place.ts';
 
 /** Up to this many of a job's delayed runs are sorted in memory. Beyond that, the global index is scanned. */
 const SORTED_MAX = 1_000;
 const ROWS_PER_SCAN = 1_000;
 
 export interface FoundDelayed {
-  readonly place: RunPlace;
+  readonly place: RunCursor;
   /** Non-matching rows skipped before this one. */
   readonly skipped?: number;
   /** This row does not match either; it only provides the next page's cursor. */
@@ -27,11 +27,11 @@ export interface FoundDelayed {
 export async function* delayedRuns(
   reader: DiskReader,
   uid: string | null,
-  after: RunPlace | null,
+  after: RunCursor | null,
 ): AsyncIterable<FoundDelayed> {
   const status = uid === null ? undefined : reader.get<StatusRow>(keys.status(uid));
   if (uid !== null && status !== undefined && status.delayedRuns <= SORTED_MAX) {
-    yield* inOrder(placesOfJob(reader, uid, status), after);
+    yield* inOrder(cursorsOfJob(reader, uid, status), after);
     return;
   }
   const from = after === null ? 'later/' : `${keyOf(after)}\0`;
@@ -54,43 +54,43 @@ export async function* delayedRunsWithKey(
   reader: DiskReader,
   uid: string | null,
   key: string,
-  after: RunPlace | null,
+  after: RunCursor | null,
 ): AsyncIterable<FoundDelayed> {
-  const places: RunPlace[] = [];
+  const cursors: RunCursor[] = [];
   const hashes = [...new Set([key, storedKey(key)])].map(hashKey);
-  const look = (own: string) => {
+  const lookUp = (own: string) => {
     for (const hash of hashes) {
       const row = reader.get<RunKeyRow>(keys.key(own, hash));
       const run = row && reader.get<RunRow>(keys.run(own, row.run));
-      if (run?.state === 'delayed') places.push(placeOf(run));
+      if (run?.state === 'delayed') cursors.push(cursorOf(run));
     }
   };
-  if (uid === null) await reader.each<NameRow>('name/', 'name0', (row) => look(row.uid));
-  else look(uid);
-  yield* inOrder(places, after);
+  if (uid === null) await reader.each<NameRow>('name/', 'name0', (row) => lookUp(row.uid));
+  else lookUp(uid);
+  yield* inOrder(cursors, after);
 }
 
-function* inOrder(places: readonly RunPlace[], after: RunPlace | null): Iterable<FoundDelayed> {
+function* inOrder(cursors: readonly RunCursor[], after: RunCursor | null): Iterable<FoundDelayed> {
   const afterKey = after === null ? '' : keyOf(after);
-  const sorted = places.toSorted((left, right) => (keyOf(left) < keyOf(right) ? -1 : 1));
+  const sorted = cursors.toSorted((left, right) => (keyOf(left) < keyOf(right) ? -1 : 1));
   for (const place of sorted) if (keyOf(place) > afterKey) yield { place };
 }
 
-function placeOf({ beginsMs = 0, id }: RunRow): RunPlace {
+function cursorOf({ beginsMs = 0, id }: RunRow): RunCursor {
   return { list: 'delayed', at: padded(beginsMs, 15), run: id };
 }
 
-function placesOfJob(reader: DiskReader, uid: string, { delayedHead }: StatusRow): RunPlace[] {
-  const places: RunPlace[] = [];
-  for (let key = delayedHead; key !== null && places.length <= SORTED_MAX; ) {
+function cursorsOfJob(reader: DiskReader, uid: string, { delayedHead }: StatusRow): RunCursor[] {
+  const cursors: RunCursor[] = [];
+  for (let key = delayedHead; key !== null && cursors.length <= SORTED_MAX; ) {
     const run: RunRow | undefined = reader.get<RunRow>(keys.run(uid, key));
     if (run?.state !== 'delayed') break;
-    places.push(placeOf(run));
+    cursors.push(cursorOf(run));
     key = run.older;
   }
-  return places;
+  return cursors;
 }
 
-function keyOf({ at, run }: RunPlace): string {
+function keyOf({ at, run }: RunCursor): string {
   return keys.later(Number(at), run);
 }

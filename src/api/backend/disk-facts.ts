@@ -1,39 +1,39 @@
 /** Health checks based on the state on disk. They lag by up to one flush, but need no other thread. */
-import { counted } from '../../base/counted.ts';
+import { pluralize } from '../../base/counted.ts';
 import { parseUid } from '../../jobs/ids.ts';
 import { writeInstant } from '../../jobs/instant.ts';
 import { majority } from '../../raft/configuration.ts';
-import type { Standing } from '../../raft/raft-protocol.ts';
+import type { RoleStatus } from '../../raft/raft-protocol.ts';
 import { idIndex } from '../../scheduler/state/id-index.ts';
-import { WHY_HELD } from '../../scheduler/state/restore-rows.ts';
+import { RESTORING_MESSAGE } from '../../scheduler/state/restore-rows.ts';
 import { keys } from '../../scheduler/state/row-keys.ts';
 import type { JobRow, MetaRow, NodeRow } from '../../scheduler/state/rows.ts';
 import { shortageText } from '../../scheduler/state/shortage.ts';
-import { roomText, type Shortage } from '../../store/shortage.ts';
+import { formatFreeSpace, type Shortage } from '../../store/shortage.ts';
 import type { Check } from '../health-checks.ts';
 import type { DiskReader } from './disk-reader.ts';
 
 /** IDs of the voters and of the reachable nodes, including this one. If NATS is down, `heard` is its address. */
-export interface Hearing {
+export interface Reachability {
   readonly voters: readonly string[];
   readonly heard: ReadonlySet<string> | string;
   /** This server's Raft status; null until Raft has reported it. */
-  readonly standing: Pick<Standing, 'isWounded' | 'silentVoters'> | null;
+  readonly standing: Pick<RoleStatus, 'isWounded' | 'silentVoters'> | null;
 }
 
-export function leaderCheck(reader: DiskReader, leader: string | null, hearing: Hearing): Check {
+export function leaderCheck(reader: DiskReader, leader: string | null, reachability: Reachability): Check {
   if (leader === null)
-    return { name: 'leader', isOk: false, detail: `no leader is known: ${whyNone(reader, hearing)}` };
+    return { name: 'leader', isOk: false, detail: `no leader is known: ${explainNoLeader(reader, reachability)}` };
   return { name: 'leader', isOk: true, detail: nameOf(reader, leader) };
 }
 
 /** Warns about unreachable servers, which a cluster with a leader would otherwise mask. */
-export function serversCheck(reader: DiskReader, { voters, heard }: Hearing): Check {
+export function serversCheck(reader: DiskReader, { voters, heard }: Reachability): Check {
   // If NATS is down, another check reports it.
-  const silent = typeof heard === 'string' ? [] : voters.filter((voter) => !heard.has(voter));
+  const unreachable = typeof heard === 'string' ? [] : voters.filter((voter) => !heard.has(voter));
   const risk =
-    voters.length - silent.length > majority(voters.length) ? '' : '; if one more server fails, no job fires';
-  const detail = silent.length === 0 ? '' : `nothing is heard of ${namesOf(reader, silent)}${risk}`;
+    voters.length - unreachable.length > majority(voters.length) ? '' : '; if one more server fails, no job fires';
+  const detail = unreachable.length === 0 ? '' : `nothing is heard of ${namesOf(reader, unreachable)}${risk}`;
   return { name: 'servers', isOk: true, detail };
 }
 
@@ -43,12 +43,13 @@ export function whyNoLeader(checks: readonly Check[]): string | undefined {
 }
 
 /** Explains why there is no leader, and what an operator can do. */
-function whyNone(reader: DiskReader, { voters, heard, standing }: Hearing): string {
+function explainNoLeader(reader: DiskReader, { voters, heard, standing }: Reachability): string {
   if (typeof heard === 'string') return `NATS at ${heard} does not answer`;
-  const silent = voters.filter((voter) => !heard.has(voter));
+  const unreachable = voters.filter((voter) => !heard.has(voter));
   const needed = majority(voters.length);
   const rule = `it takes ${needed} of ${voters.length} servers to elect a leader`;
-  if (voters.length - silent.length < needed) return `${rule}, and nothing is heard of ${namesOf(reader, silent)}`;
+  if (voters.length - unreachable.length < needed)
+    return `${rule}, and nothing is heard of ${namesOf(reader, unreachable)}`;
   if (standing?.isWounded === true)
     return (
       'the log of this server has lost entries, so it gives no vote until a leader has healed it; where that is so on most ' +
@@ -82,9 +83,9 @@ export function stateCheck(reader: DiskReader, nowMs: number): Check {
   if (appliedIndex === 0)
     return { name: 'state', isOk: false, detail: 'this server has no state yet: waiting for the leader to send it' };
   const warnings = [
-    restoring !== undefined && WHY_HELD,
+    restoring !== undefined && RESTORING_MESSAGE,
     quarantined !== undefined &&
-      `${counted(quarantined, 'job')} quarantined after an internal error: see carillon run failures`,
+      `${pluralize(quarantined, 'job')} quarantined after an internal error: see carillon run failures`,
     nowMs - applyFailedMs < APPLY_FAILURE_SHOWN_MS &&
       `a change was rolled back after an internal error at ${writeInstant(applyFailedMs)}: see the server log`,
   ];
@@ -111,9 +112,9 @@ export function sessionCheck(
  * A server that is low on disk space stays ready with a warning, since it can still serve reads and delete jobs. An
  * agent (`reader` is null) only runs jobs, so it fails the check.
  */
-export function roomCheck(reader: DiskReader | null, own: Shortage | null): Check {
+export function diskSpaceCheck(reader: DiskReader | null, own: Shortage | null): Check {
   const noted = reader?.get<MetaRow>(keys.meta)?.shortage;
-  const here = own === null ? [] : [`${roomText(own)} free${own.isScarce ? ', no work starts here' : ''}`];
+  const here = own === null ? [] : [`${formatFreeSpace(own)} free${own.isScarce ? ', no work starts here' : ''}`];
   const there = noted === undefined ? [] : [`the cluster takes no new jobs and runs (free: ${shortageText(noted)})`];
   const isOk = reader !== null || own?.isScarce !== true;
   return { name: 'disk', isOk, detail: [...here, ...there].join('; ') };

@@ -2,13 +2,13 @@
 import { historyOf } from '../../scheduler/state/reader.ts';
 import type { FireRow, RunRow } from '../../scheduler/state/rows.ts';
 import type { StatusRow } from '../../scheduler/state/status-row.ts';
-import { ledgerTimeOf } from '../../scheduler/state/triggers.ts';
+import { fireTimeOf } from '../../scheduler/state/triggers.ts';
 import type { DiskReader } from './disk-reader.ts';
 import type { JobEntry } from './job-entry.ts';
 import { newestFires } from './read-fires.ts';
 import { finishedRuns } from './runs-of-job.ts';
 
-export interface FailuresOfJob {
+export interface JobFailureSummary {
   readonly job: string;
   /** Runs that failed on at least one node. */
   readonly failed: number;
@@ -41,14 +41,15 @@ interface Wanted {
 }
 
 /** `failures` is undefined if there were none. `looks` is the number of rows read. */
-export async function failuresOfJob(
+export async function summarizeFailures(
   reader: DiskReader,
   job: JobEntry,
   { sinceMs, nowMs, status }: Wanted,
-): Promise<{ readonly failures: FailuresOfJob | undefined; readonly looks: number }> {
-  const [isOfRun, isOfTime] = [isFailing(job) && !job.isMissed, isFailing(job) && job.isMissed];
-  const runs = status === null ? NO_RUNS : await failedRuns(reader, job.uid, status, { sinceMs, isWanted: isOfRun });
-  const times = await missedTimes(reader, job.uid, { sinceMs, isWanted: isOfTime });
+): Promise<{ readonly failures: JobFailureSummary | undefined; readonly looks: number }> {
+  const [isRunFailing, isTimeMissed] = [isFailing(job) && !job.isMissed, isFailing(job) && job.isMissed];
+  const runs =
+    status === null ? NO_RUNS : await failedRuns(reader, job.uid, status, { sinceMs, isWanted: isRunFailing });
+  const times = await missedTimes(reader, job.uid, { sinceMs, isWanted: isTimeMissed });
   return { failures: sumOf(job, { runs, times }, { sinceMs, nowMs }), looks: runs.looks + times.looks };
 }
 
@@ -70,7 +71,7 @@ function sumOf(
   job: JobEntry,
   { runs, times }: { readonly runs: FailedRuns; readonly times: MissedTimes },
   { sinceMs, nowMs }: Pick<Wanted, 'sinceMs' | 'nowMs'>,
-): FailuresOfJob | undefined {
+): JobFailureSummary | undefined {
   const { name, lastErrorMs, quarantinedMs } = job;
   const { newest } = runs;
   // The time of a failed attempt whose run has been pruned.
@@ -100,7 +101,7 @@ interface Since {
   readonly isWanted: boolean;
 }
 
-interface FailedRuns extends Pick<FailuresOfJob, 'failed' | 'missed' | 'countedFromMs' | 'isLasting'> {
+interface FailedRuns extends Pick<JobFailureSummary, 'failed' | 'missed' | 'countedFromMs' | 'isLasting'> {
   readonly looks: number;
   readonly newest: RunRow | undefined;
 }
@@ -132,7 +133,7 @@ async function failedRuns(
       sum.isLasting = hasFailed && run.isStopped !== true;
     }
     // Missed scheduled runs are counted by `missedTimes`.
-    const isMissed = run.state === 'missed' && ledgerTimeOf(run) === null;
+    const isMissed = run.state === 'missed' && fireTimeOf(run) === null;
     if (!hasFailed && !isMissed) continue;
     sum.newest ??= run;
     if (hasFailed) sum.failed += 1;
@@ -142,7 +143,7 @@ async function failedRuns(
   return { ...sum, countedFromMs: failuresMs !== null && failuresMs >= sinceMs ? failuresMs : null };
 }
 
-interface MissedTimes extends Pick<FailuresOfJob, 'missed' | 'lastMs'> {
+interface MissedTimes extends Pick<JobFailureSummary, 'missed' | 'lastMs'> {
   readonly looks: number;
   readonly reason: string;
 }

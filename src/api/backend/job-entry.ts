@@ -1,9 +1,9 @@
 /** The job index's entry for each job. Equal schedules and labels are interned to save memory. */
 import type { Job } from '../../jobs/job.ts';
 import type { Pause } from '../../jobs/pause.ts';
-import { readingIn, type Timed } from '../../jobs/reading.ts';
+import { type ScheduledJob, scheduleSettingsOf } from '../../jobs/reading.ts';
 import { dependsOnName } from '../../jobs/schedule.ts';
-import { startsBy } from '../../jobs/starts-by.ts';
+import { triggersOf } from '../../jobs/starts-by.ts';
 import { runsLeft } from '../../scheduler/state/max-runs.ts';
 import { newestMiss } from '../../scheduler/state/reader.ts';
 import { keys } from '../../scheduler/state/row-keys.ts';
@@ -13,7 +13,7 @@ import type { DiskReader } from './disk-reader.ts';
 
 export interface JobEntry extends Pick<Job, 'name' | 'displayName' | 'disabled' | 'metadata' | 'tags' | 'owner'> {
   readonly uid: string;
-  readonly timing: Timed;
+  readonly timing: ScheduledJob;
   readonly successCount: number;
   readonly errorCount: number;
   readonly lastSuccessMs: number | null;
@@ -47,7 +47,7 @@ const SHARED_MAX = 100_000;
 export class JobEntries {
   readonly all = new Map<string, JobEntry>();
   readonly #reader: DiskReader;
-  readonly #timings = new Map<string, Timed>();
+  readonly #timings = new Map<string, ScheduledJob>();
   /** Interns both labels and tags. */
   readonly #labels = new Map<string, Job['metadata']>();
 
@@ -90,12 +90,12 @@ export class JobEntries {
           : fire?.outcome === 'missed' && fire.isMadeUp !== true,
       newest: fire === undefined ? null : newestOf(fire, row),
       ...(job.maxRuns === null ? {} : { runsLeft: runsLeft({ job, startedRuns: status.startedRuns }) }),
-      ...(job.natsSubjects === null ? {} : { subjects: startsBy(job).subjects }),
+      ...(job.natsSubjects === null ? {} : { subjects: triggersOf(job).subjects }),
       ...(status.quarantine === null ? {} : { quarantinedMs: status.quarantine.sinceMs }),
     });
   }
 
-  #timingOf(row: JobRow): Timed {
+  #timingOf(row: JobRow): ScheduledJob {
     const timing = timedIn(row);
     return shared(this.#timings, JSON.stringify(timing), () => timing);
   }
@@ -115,11 +115,11 @@ function shared<Value>(known: Map<string, Value>, key: string, make: () => Value
 }
 
 /** Drops whatever does not affect the schedule, so that jobs with the same times can share the result. */
-function timedIn({ job, ...row }: Timed): Timed {
+function timedIn({ job, ...row }: ScheduledJob): ScheduledJob {
   const { disabled, startsAtMs, expiresAtMs } = job;
-  const schedule = startsBy(job).isScheduled ? job.schedule : '@manually';
+  const schedule = triggersOf(job).isScheduled ? job.schedule : '@manually';
   const name = dependsOnName(schedule) ? job.name : '';
-  const reading = readingIn(row);
+  const reading = scheduleSettingsOf(row);
   // Only interval schedules use the anchor.
   const anchorMs = /every/i.test(schedule) ? reading.anchorMs : 0;
   return { job: { name, schedule, disabled, startsAtMs, expiresAtMs }, ...reading, anchorMs };

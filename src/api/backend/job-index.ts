@@ -23,7 +23,7 @@ interface JobIndexOptions {
 }
 
 /** With more jobs than this, nothing is cached and every query reads them all. */
-const KEPT_MAX = 2_000_000;
+const CACHED_MAX = 2_000_000;
 /**
  * Refresh in the background once this many jobs have changed, so that a query waits at most half a second. A lower
  * threshold would waste CPU on every server during a burst of runs.
@@ -31,7 +31,7 @@ const KEPT_MAX = 2_000_000;
 const CHANGED_MAX = 20_000;
 const JOBS_PER_TURN = 200;
 const JOBS_PER_PAGE = 1_000;
-const TOLD_MS_MAX = 5_000;
+const FEED_WAIT_MS_MAX = 5_000;
 
 export class JobIndex {
   readonly #options: JobIndexOptions;
@@ -52,10 +52,10 @@ export class JobIndex {
 
   /** Returns all jobs as of the given applied index or later. */
   async entries(index: number): Promise<Iterable<JobEntry>> {
-    await this.#told(index);
+    await this.#awaitFeed(index);
     const isFresh = !this.#isStale && !this.#isRunning && this.#changed.size === 0;
     const { all } = isFresh ? this.#entries : await this.#refreshed();
-    if (all.size > KEPT_MAX) this.#letGo();
+    if (all.size > CACHED_MAX) this.#evict();
     return all.values();
   }
 
@@ -65,36 +65,37 @@ export class JobIndex {
     this.#stopListening?.();
   }
 
-  async #goOn(): Promise<void> {
+  async #yield(): Promise<void> {
     await pause();
-    this.#mayRead();
+    this.#assertOpen();
   }
 
-  #mayRead(): void {
+  #assertOpen(): void {
     if (this.#isClosed) throw new CodedError('stopped', 'the node stops');
   }
 
-  async #told(index: number): Promise<void> {
+  async #awaitFeed(index: number): Promise<void> {
     const { changes, toldIndex } = this.#options;
-    let hasHeard = this.#stopListening !== null;
-    this.#stopListening ??= changes.listen((told) => {
-      hasHeard = true;
-      this.#hear(told);
+    let isNotified = this.#stopListening !== null;
+    this.#stopListening ??= changes.listen((change) => {
+      isNotified = true;
+      this.#onChanges(change);
     });
-    for (let waitedMs = 0; !hasHeard || toldIndex() < index; waitedMs += 1) {
-      if (waitedMs >= TOLD_MS_MAX) throw new CodedError('deadline', 'timed out waiting for the change feed: try again');
+    for (let waitedMs = 0; !isNotified || toldIndex() < index; waitedMs += 1) {
+      if (waitedMs >= FEED_WAIT_MS_MAX)
+        throw new CodedError('deadline', 'timed out waiting for the change feed: try again');
       await pauseFor(1);
     }
   }
 
-  #hear({ jobs }: Changes): void {
+  #onChanges({ jobs }: Changes): void {
     if (jobs === 'all') this.#isStale = true;
     else if (!this.#isStale) for (const uid of jobs) this.#changed.add(uid);
     // On failure, the next query retries and reports the error.
     if (this.#changed.size >= CHANGED_MAX && !this.#isRunning) this.#refreshed().catch(() => {});
   }
 
-  #letGo(): void {
+  #evict(): void {
     this.#stopListening?.();
     this.#stopListening = null;
     this.#isStale = true;
@@ -118,7 +119,7 @@ export class JobIndex {
   async #refresh(): Promise<JobEntries> {
     this.#isRunning = true;
     try {
-      await this.#readerFollows();
+      await this.#awaitReader();
       const changed = [...this.#changed];
       this.#changed.clear();
       if (this.#isStale) await this.#readAll();
@@ -130,13 +131,14 @@ export class JobIndex {
   }
 
   /** After a snapshot, changes may be reported just before the reader sees the new state. */
-  async #readerFollows(): Promise<void> {
+  async #awaitReader(): Promise<void> {
     const { reader, toldIndex } = this.#options;
     const index = toldIndex();
     for (let waitedMs = 0; ; waitedMs += 1) {
-      this.#mayRead();
+      this.#assertOpen();
       if ((reader.get<MetaRow>(keys.meta)?.appliedIndex ?? 0) >= index) return;
-      if (waitedMs >= TOLD_MS_MAX) throw new CodedError('deadline', 'the new state is not readable yet: try again');
+      if (waitedMs >= FEED_WAIT_MS_MAX)
+        throw new CodedError('deadline', 'the new state is not readable yet: try again');
       await pauseFor(1);
     }
   }
@@ -144,7 +146,7 @@ export class JobIndex {
   async #readAgain(uids: readonly string[]): Promise<void> {
     for (const [at, uid] of uids.entries()) {
       this.#entries.read(uid);
-      if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await this.#goOn();
+      if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await this.#yield();
     }
   }
 
@@ -158,7 +160,7 @@ export class JobIndex {
         reader.page(`job/${from}`, 'job0', JOBS_PER_PAGE),
         reader.page(`status/${from}`, 'status0', JOBS_PER_PAGE),
       ]);
-      this.#mayRead();
+      this.#assertOpen();
       const statusOf = new Map(statuses.map(({ key, value }) => [key.slice('status/'.length), value]));
       for (const [at, { key, value }] of jobs.entries()) {
         from = key.slice('job/'.length);
@@ -167,7 +169,7 @@ export class JobIndex {
         // A job created between the two scans shifted the end of the status page.
         if (status === undefined) entries.read(row.uid);
         else entries.take(row, decodeRow<StatusRow>(status));
-        if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await this.#goOn();
+        if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await this.#yield();
       }
       if (jobs.length < JOBS_PER_PAGE) break;
       from += '\0';

@@ -1,6 +1,6 @@
 /** Reads the audit log, newest first, by merging its three lists: changes, manual runs and denied requests. */
 import { pause } from '../../base/system-clock.ts';
-import { callerText } from '../../jobs/caller.ts';
+import { formatCaller } from '../../jobs/caller.ts';
 import { AUDIT_LISTS, type AuditList, type AuditRow } from '../../scheduler/state/audit-rows.ts';
 import { decodeRow } from '../../scheduler/state/row-bytes.ts';
 import { keys } from '../../scheduler/state/row-keys.ts';
@@ -10,7 +10,7 @@ import type { DiskReader } from './disk-reader.ts';
 import { readVersions, type VersionView } from './read-versions.ts';
 
 /** For each list, the exclusive upper bound of the row numbers still to read. */
-export type AuditPlace = Readonly<Record<AuditList, number>>;
+export type AuditCursor = Readonly<Record<AuditList, number>>;
 
 export interface AuditFilter {
   readonly sinceMs: number | null;
@@ -20,9 +20,9 @@ export interface AuditFilter {
   /** Case-insensitive substring of the caller; '' matches all. */
   readonly by: string;
   readonly limit: number;
-  readonly cursor: AuditPlace | null;
+  readonly cursor: AuditCursor | null;
   /** Only entries added after this position, taken from an earlier page's `newest`. */
-  readonly after: AuditPlace | null;
+  readonly after: AuditCursor | null;
 }
 
 export interface AuditView extends Omit<AuditRow, 'type'> {
@@ -34,9 +34,9 @@ export interface AuditView extends Omit<AuditRow, 'type'> {
 
 export interface AuditPage {
   readonly items: readonly AuditView[];
-  readonly next: AuditPlace | null;
+  readonly next: AuditCursor | null;
   /** The position after the newest entry. */
-  readonly newest: AuditPlace;
+  readonly newest: AuditCursor;
 }
 
 /** Rows scanned per page. A page that hits this limit is short, but has a cursor. */
@@ -49,10 +49,10 @@ export async function listAudit(reader: DiskReader, filter: AuditFilter): Promis
   const keptSinceMs = loggedMs - (settings?.keepAuditMs ?? DEFAULT_KEEP_AUDIT_MS);
   const sinceMs = Math.max(filter.sinceMs ?? 0, keptSinceMs);
   const untilMs = filter.untilMs ?? Number.POSITIVE_INFINITY;
-  const place = placeOf((list) => filter.cursor?.[list] ?? firstAfter(reader, list, audit?.[list], untilMs));
-  const newest = placeOf((list) => audit?.[list]?.next ?? 0);
+  const position = cursorOf((list) => filter.cursor?.[list] ?? firstAfter(reader, list, audit?.[list], untilMs));
+  const newest = cursorOf((list) => audit?.[list]?.next ?? 0);
   const heads = new Map<AuditList, Numbered>();
-  const lists = AUDIT_LISTS.map((list) => [list, rowsBefore(reader, list, place[list])] as const);
+  const lists = AUDIT_LISTS.map((list) => [list, rowsBefore(reader, list, position[list])] as const);
   const advance = async ([list, rows]: (typeof lists)[number]): Promise<void> => {
     const { value } = await rows.next();
     if (value === undefined || value.row.atMs < sinceMs || value.number < (filter.after?.[list] ?? 0))
@@ -69,18 +69,18 @@ export async function listAudit(reader: DiskReader, filter: AuditFilter): Promis
     );
     const [list] = first;
     const { number, row } = heads.get(list) as Numbered;
-    place[list] = number;
+    position[list] = number;
     await advance(first);
-    const isBy = by === '' || (row.by !== undefined && callerText(row.by).toLowerCase().includes(by));
+    const isBy = by === '' || (row.by !== undefined && formatCaller(row.by).toLowerCase().includes(by));
     if (isBy && filter.isWanted(row, list)) items.push(viewOf(list, number, row, versionsOf));
     if (items.length === filter.limit || rows === ROWS_MAX)
-      return { items, next: heads.size === 0 ? null : place, newest };
+      return { items, next: heads.size === 0 ? null : position, newest };
     if (rows % ROWS_PER_TURN === 0) await pause();
   }
   return { items, next: null, newest };
 }
 
-function placeOf(numberOf: (list: AuditList) => number): Record<AuditList, number> {
+function cursorOf(numberOf: (list: AuditList) => number): Record<AuditList, number> {
   return { change: numberOf('change'), run: numberOf('run'), refusal: numberOf('refusal') };
 }
 
@@ -138,7 +138,7 @@ function viewOf(
   const view = { ...row, list, id: `${list}-${number}` };
   if (row.fields === undefined) return view;
   const versions = versionsOf(row.about);
-  const place = versions.findIndex(({ index }) => index === row.index);
-  const [after, before] = place < 0 ? [] : versions.slice(place, place + 2);
+  const position = versions.findIndex(({ index }) => index === row.index);
+  const [after, before] = position < 0 ? [] : versions.slice(position, position + 2);
   return after === undefined || before === undefined ? view : { ...view, versions: [before, after] };
 }

@@ -18,7 +18,7 @@ type ExecutionSort = 'id' | 'attempt' | 'started_at' | 'finished_at';
 export type ExecutionOrder = Order<ExecutionSort>;
 
 /** An execution's row key and sort key. */
-interface Place {
+interface ExecutionRef {
   readonly run: RunRow;
   readonly key: string;
   readonly sortKey: number;
@@ -34,26 +34,26 @@ export async function listExecutions(
   runs: AsyncIterable<RunRow>,
   order: ExecutionOrder,
 ): Promise<Page<ExecutionView>> {
-  const places: Place[] = [];
+  const refs: ExecutionRef[] = [];
   let isCut = false;
   let rows = 0;
   for await (const run of runs) {
-    for (const place of placesOf(source, uid, run, order.sort)) {
-      isCut = places.length === LIST_MAX;
+    for (const ref of executionRefsOf(source, uid, run, order.sort)) {
+      isCut = refs.length === LIST_MAX;
       if (isCut) break;
-      places.push(place);
+      refs.push(ref);
       if (++rows % ROWS_PER_TURN === 0) await pause();
     }
     if (isCut) break;
   }
   const items: ExecutionView[] = [];
-  for (const { run, key } of pageOf(places, order, ({ sortKey }) => sortKey)) {
+  for (const { run, key } of pageOf(refs, order, ({ sortKey }) => sortKey)) {
     const row = source.get<ExecutionRow>(key);
     // The run may have been pruned meanwhile.
     if (row !== undefined) items.push(executionView(run, row));
     if (++rows % ROWS_PER_TURN === 0) await pause();
   }
-  return { items, total: places.length, ...(isCut ? { isCut } : {}) };
+  return { items, total: refs.length, ...(isCut ? { isCut } : {}) };
 }
 
 /** `items` must be newest first. */
@@ -85,8 +85,8 @@ export function sortKeyOf(sort: ExecutionSort, attempt: number, times: () => Tim
 }
 
 /** Newest first, starting with the last attempt of the last target. */
-function placesOf(source: RowSource, uid: string, run: RunRow, sort: ExecutionSort): Place[] {
-  const places: Place[] = [];
+function executionRefsOf(source: RowSource, uid: string, run: RunRow, sort: ExecutionSort): ExecutionRef[] {
+  const refs: ExecutionRef[] = [];
   const runKey = run.id.slice(run.id.lastIndexOf('-') + 1);
   // With a single target, the run's row already gives the number of attempts.
   const isRowNeeded = run.targets !== 1 || sort === 'started_at' || sort === 'finished_at';
@@ -95,19 +95,19 @@ function placesOf(source: RowSource, uid: string, run: RunRow, sort: ExecutionSo
       const key = keys.execution(uid, runKey, ordinal, attempt);
       const row = isRowNeeded ? source.get<ExecutionRow>(key) : undefined;
       if (isRowNeeded && row === undefined) break;
-      places.push({ run, key, sortKey: sortKeyOf(sort, attempt, () => row as ExecutionRow) });
+      refs.push({ run, key, sortKey: sortKeyOf(sort, attempt, () => row as ExecutionRow) });
     }
   }
-  return places.reverse();
+  return refs.reverse();
 }
 
 /** Reads an execution by ID. Undefined if it is unknown or has been pruned. */
 export function readExecution(reader: DiskReader, id: string): ExecutionView | undefined {
   const parts = parseExecutionId(id);
-  const place = parts && parseRunId(parts.run);
-  if (parts === undefined || place === undefined) return undefined;
-  const key = `${place.cause}${place.key}`;
-  const run = reader.get<RunRow>(keys.run(place.uid, key));
-  const row = reader.get<ExecutionRow>(keys.execution(place.uid, key, parts.ordinal, parts.attempt));
+  const ref = parts && parseRunId(parts.run);
+  if (parts === undefined || ref === undefined) return undefined;
+  const key = `${ref.cause}${ref.key}`;
+  const run = reader.get<RunRow>(keys.run(ref.uid, key));
+  const row = reader.get<ExecutionRow>(keys.execution(ref.uid, key, parts.ordinal, parts.attempt));
   return run && row && executionView(run, row);
 }

@@ -4,7 +4,7 @@
  */
 import { pause } from '../../base/system-clock.ts';
 import { parseRunId } from '../../jobs/ids.ts';
-import { tellingAttempt } from '../../jobs/outcome-words.ts';
+import { decisiveAttempt } from '../../jobs/outcome-words.ts';
 import { CAUSE } from '../../jobs/run.ts';
 import { executionsOf, jobView } from '../../scheduler/state/reader.ts';
 import { keys } from '../../scheduler/state/row-keys.ts';
@@ -12,19 +12,19 @@ import type { JobRow } from '../../scheduler/state/rows.ts';
 import type { StatusRow } from '../../scheduler/state/status-row.ts';
 import type { ExecutionView, JobView } from '../../scheduler/state/views.ts';
 import type { DiskReader } from './disk-reader.ts';
-import { type FailuresOfJob, failuresOfJob, isLasting, plannedIntervalMs } from './failures-of-job.ts';
+import { isLasting, type JobFailureSummary, plannedIntervalMs, summarizeFailures } from './failures-of-job.ts';
 import type { JobEntry } from './job-entry.ts';
-import { hasMetadata, type OfJobs, selectPage } from './list-jobs.ts';
+import { hasMetadata, type JobScope, selectPage } from './list-jobs.ts';
 import { endedRuns } from './list-runs.ts';
 
-export interface FailureFilter extends OfJobs {
+export interface FailureFilter extends JobScope {
   readonly sinceMs: number;
   readonly nowMs: number;
   readonly metadata: Readonly<Record<string, string>>;
   readonly limit: number;
 }
 
-export interface JobFailures extends FailuresOfJob {
+export interface JobFailures extends JobFailureSummary {
   readonly view: JobView;
   /** The attempt that explains why `run` failed. */
   readonly execution: ExecutionView | null;
@@ -51,7 +51,7 @@ export async function listFailures(
 ): Promise<FailuresPage> {
   const { sinceMs, nowMs, metadata, limit } = filter;
   const unplanned = await missedUnplanned(reader, sinceMs);
-  const suspects = await selectPage(jobs, {
+  const candidates = await selectPage(jobs, {
     fits: (job) =>
       hasMetadata(job, metadata) &&
       filter.fits?.(job) !== false &&
@@ -60,16 +60,20 @@ export async function listFailures(
     start: 0,
     end: JOBS_MAX,
   });
-  const found: (FailuresOfJob & { readonly uid: string })[] = [];
-  let [looked, rows] = [0, 0];
-  for (const [at, job] of suspects.items.entries()) {
+  const found: (JobFailureSummary & { readonly uid: string })[] = [];
+  let [examined, rows] = [0, 0];
+  for (const [at, job] of candidates.items.entries()) {
     if (rows >= ROWS_MAX) break;
     const status = reader.get<StatusRow>(keys.status(job.uid));
-    looked += 1;
+    examined += 1;
     // The job was deleted meanwhile.
     if (status === undefined) continue;
     const hasRuns = hasFailedRuns(job, sinceMs) || unplanned.has(job.uid);
-    const { failures, looks } = await failuresOfJob(reader, job, { sinceMs, nowMs, status: hasRuns ? status : null });
+    const { failures, looks } = await summarizeFailures(reader, job, {
+      sinceMs,
+      nowMs,
+      status: hasRuns ? status : null,
+    });
     rows += looks;
     if (failures !== undefined) found.push({ ...failures, uid: job.uid });
     if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await pause();
@@ -86,11 +90,11 @@ export async function listFailures(
         {
           ...failures,
           view: jobView(source, row),
-          execution: tellingAttempt(executions, ({ state }) => state) ?? null,
+          execution: decisiveAttempt(executions, ({ state }) => state) ?? null,
         },
       ];
     });
-  return { items, isCut: found.length > limit || suspects.total > looked };
+  return { items, isCut: found.length > limit || candidates.total > examined };
 }
 
 /** Uses only the index entry. Nothing was missed if the latest range ran and started before `sinceMs`. */
@@ -104,7 +108,7 @@ function hasFailedRuns({ status, lastErrorMs }: JobEntry, sinceMs: number): bool
   return status === 'failed' || status === 'partially_failed' || (lastErrorMs ?? 0) >= sinceMs;
 }
 
-type Weight = Pick<FailuresOfJob, 'isLasting' | 'intervalMs' | 'job'>;
+type Weight = Pick<JobFailureSummary, 'isLasting' | 'intervalMs' | 'job'>;
 
 function weightOf(job: JobEntry): Weight {
   return { isLasting: isLasting(job), intervalMs: plannedIntervalMs(job) ?? Number.POSITIVE_INFINITY, job: job.name };

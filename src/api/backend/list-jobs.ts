@@ -1,7 +1,7 @@
 /** Lists jobs. An unfiltered list by name reads just its page from disk; all others use the job index. */
 import { pause } from '../../base/system-clock.ts';
 import type { Job } from '../../jobs/job.ts';
-import { heldUntilMs, isOver, pausesOf, type SharedPause } from '../../jobs/pause.ts';
+import { hasPauseEnded, pausedThroughMs, pausesOf, type SharedPause } from '../../jobs/pause.ts';
 import { jobView } from '../../scheduler/state/reader.ts';
 import { keys } from '../../scheduler/state/row-keys.ts';
 import type { JobRow, MetaRow, NameRow } from '../../scheduler/state/rows.ts';
@@ -19,14 +19,14 @@ export interface Order<Sort> {
 }
 
 /** The job fields that a token's scope can match. */
-export type JobMark = Pick<Job, 'name' | 'metadata' | 'tags'>;
+export type JobScopeFields = Pick<Job, 'name' | 'metadata' | 'tags'>;
 
-export interface OfJobs {
+export interface JobScope {
   /** Restricts results to the caller's scope. Absent for unscoped callers. */
-  readonly fits?: ((job: JobMark) => boolean) | undefined;
+  readonly fits?: ((job: JobScopeFields) => boolean) | undefined;
 }
 
-export interface JobFilter extends OfJobs, Order<keyof typeof SORT_KEYS> {
+export interface JobFilter extends JobScope, Order<keyof typeof SORT_KEYS> {
   readonly metadata: Readonly<Record<string, string>>;
   /** Case-insensitive substring of the name or display name; '' matches all. */
   readonly text: string;
@@ -51,7 +51,7 @@ export interface Page<Item> {
 
 interface JobSource {
   readonly reader: DiskReader;
-  readonly marks: NameMarks;
+  readonly marks: SparseNameIndex;
   readonly entries: () => Promise<Iterable<JobEntry>>;
 }
 
@@ -59,7 +59,7 @@ export async function listJobs({ reader, marks, entries }: JobSource, filter: Jo
   if (isPlain(filter)) return listByName(reader, marks, filter);
   const { start, end } = filter;
   const compare = comparator(filter, reader.pauses);
-  const selection = { fits: fitting(filter, reader.pauses), compare, start, end };
+  const selection = { fits: jobPredicate(filter, reader.pauses), compare, start, end };
   const { items, total } = await selectPage(await entries(), selection);
   const source = reader.asSource();
   const views: JobView[] = [];
@@ -89,36 +89,40 @@ function isPlain(filter: JobFilter): boolean {
   );
 }
 
-const NAMES_PER_MARK = 200;
-const NAMES_PER_SCAN = 10 * NAMES_PER_MARK;
+const NAMES_PER_SAMPLE = 200;
+const NAMES_PER_SCAN = 10 * NAMES_PER_SAMPLE;
 
 /** A sparse index of every 200th job name, for seeking to a deep page. Rebuilt when a job is added or removed. */
-export class NameMarks {
+export class SparseNameIndex {
   #namesIndex = -1;
   #marks: readonly string[] = [];
 
   /** Returns the last sampled key at or before `start`, with its position. */
   async before(reader: DiskReader, start: number): Promise<{ readonly from: string; readonly position: number }> {
-    if (start < NAMES_PER_MARK) return { from: FIRST_NAME, position: 0 };
+    if (start < NAMES_PER_SAMPLE) return { from: FIRST_NAME, position: 0 };
     const namesIndex = reader.get<MetaRow>(keys.meta)?.namesIndex ?? 0;
     if (namesIndex !== this.#namesIndex) {
       const marks: string[] = [];
       for await (const rows of reader.pages(FIRST_NAME, NAMES_END, NAMES_PER_SCAN))
-        for (let at = 0; at < rows.length; at += NAMES_PER_MARK) marks.push(rows[at]?.key ?? '');
+        for (let at = 0; at < rows.length; at += NAMES_PER_SAMPLE) marks.push(rows[at]?.key ?? '');
       this.#marks = marks;
       this.#namesIndex = namesIndex;
     }
-    const mark = Math.min(Math.floor(start / NAMES_PER_MARK), this.#marks.length - 1);
+    const mark = Math.min(Math.floor(start / NAMES_PER_SAMPLE), this.#marks.length - 1);
     return mark <= 0
       ? { from: FIRST_NAME, position: 0 }
-      : { from: this.#marks[mark] ?? FIRST_NAME, position: mark * NAMES_PER_MARK };
+      : { from: this.#marks[mark] ?? FIRST_NAME, position: mark * NAMES_PER_SAMPLE };
   }
 }
 
 const FIRST_NAME = 'name/';
 const NAMES_END = 'name0';
 
-async function listByName(reader: DiskReader, marks: NameMarks, { start, end }: JobFilter): Promise<Page<JobView>> {
+async function listByName(
+  reader: DiskReader,
+  marks: SparseNameIndex,
+  { start, end }: JobFilter,
+): Promise<Page<JobView>> {
   const total = reader.get<MetaRow>(keys.meta)?.jobs ?? 0;
   const items: JobView[] = [];
   const source = reader.asSource();
@@ -141,7 +145,7 @@ async function listByName(reader: DiskReader, marks: NameMarks, { start, end }: 
   return { items, total };
 }
 
-function fitting(
+function jobPredicate(
   { status, disabled, paused, text, words = [], calendar, metadata, fits }: JobFilter,
   pauses: readonly SharedPause[],
 ): (job: JobEntry) => boolean {
@@ -151,7 +155,7 @@ function fitting(
     statuses.includes(job.status || 'untriggered') ||
     (job.isMissed && statuses.includes('missed'));
   const isPaused = (job: JobEntry, nowMs: number): boolean =>
-    pausesOf(job, job.paused, pauses).some((pause) => !isOver(pause, nowMs));
+    pausesOf(job, job.paused, pauses).some((pause) => !hasPauseEnded(pause, nowMs));
   return (job) =>
     (paused === undefined || isPaused(job, paused.nowMs) === paused.isPaused) &&
     hasWords(job, words) &&
@@ -189,7 +193,7 @@ const SORT_KEYS = {
 /** A paused job starts no earlier than the end of its pause, and never if the pause is indefinite. */
 function nextStart({ nextMs, paused, metadata }: JobEntry, pauses: readonly SharedPause[]): number | null {
   if (nextMs === null || (paused === null && pauses.length === 0)) return nextMs;
-  const pausedUntilMs = heldUntilMs(pausesOf({ metadata }, paused, pauses));
+  const pausedUntilMs = pausedThroughMs(pausesOf({ metadata }, paused, pauses));
   return pausedUntilMs === Number.POSITIVE_INFINITY ? null : Math.max(nextMs, pausedUntilMs);
 }
 
@@ -202,7 +206,7 @@ function comparator(
   const sign = isDescending ? -1 : 1;
   const byHit = words.length > 0 && sort === 'name';
   return (left, right) => {
-    const nearer = byHit ? distanceOf(left, words) - distanceOf(right, words) : 0;
+    const nearer = byHit ? searchRank(left, words) - searchRank(right, words) : 0;
     if (nearer !== 0) return nearer;
     const [a, b] = [keyOf(left, pauses), keyOf(right, pauses)];
     if (a === b) return left.name < right.name ? -1 : 1;
@@ -229,7 +233,7 @@ export async function selectPage<Item>(
   const most = end ?? Number.POSITIVE_INFINITY;
   let best: readonly Item[] = [];
   let total = 0;
-  let looks = 0;
+  let visited = 0;
   let found: Item[] = [];
   const take = (): void => {
     best = merge(best, found.sort(compare), compare, most);
@@ -242,8 +246,8 @@ export async function selectPage<Item>(
       const last = best.length >= most ? best.at(-1) : undefined;
       if (most > 0 && (last === undefined || compare(item, last) < 0)) found.push(item);
     }
-    looks += 1;
-    if (looks % ITEMS_PER_TURN !== 0) continue;
+    visited += 1;
+    if (visited % ITEMS_PER_TURN !== 0) continue;
     take();
     await pause();
   }
@@ -278,7 +282,7 @@ function hasWords(job: Named, words: readonly string[]): boolean {
 }
 
 /** Search rank: exact name first, then name prefix, then other name matches, then matches in other fields. */
-function distanceOf({ name }: Pick<Job, 'name'>, words: readonly string[]): number {
+function searchRank({ name }: Pick<Job, 'name'>, words: readonly string[]): number {
   const [first = ''] = words;
   if (words.length === 1 && name === first) return 0;
   if (name.startsWith(first)) return 1;

@@ -8,14 +8,14 @@ import { keys } from '../../scheduler/state/row-keys.ts';
 import type { MetaRow } from '../../scheduler/state/rows.ts';
 import type { DiskReader } from './disk-reader.ts';
 
-export interface MessageFilter {
+export interface NotificationFilter {
   readonly isGivenUp: boolean;
   readonly limit: number;
   /** The `key` of the previous page's last item. */
   readonly after?: string;
 }
 
-export interface MessageView {
+export interface NotificationView {
   readonly key: string;
   /** `output` is an execution's output, sent to the job's processors. */
   readonly what: Happening | 'output';
@@ -30,12 +30,12 @@ export interface MessageView {
   readonly undelivered: readonly Pick<Undelivered, 'receiver' | 'error'>[];
 }
 
-export interface MessagesPage {
-  readonly items: readonly MessageView[];
+export interface NotificationsPage {
+  readonly items: readonly NotificationView[];
   readonly total: number;
 }
 
-export async function listMessages(reader: DiskReader, filter: MessageFilter): Promise<MessagesPage> {
+export async function listNotifications(reader: DiskReader, filter: NotificationFilter): Promise<NotificationsPage> {
   const { isGivenUp, limit, after } = filter;
   const { messages, loggedMs = 0 } = reader.get<MetaRow>(keys.meta) ?? {};
   if (messages === undefined) return { items: [], total: 0 };
@@ -43,7 +43,7 @@ export async function listMessages(reader: DiskReader, filter: MessageFilter): P
     ? await reader.page('undelivered/', after ?? 'undelivered0', limit, true)
     : await reader.page(after === undefined ? 'message/' : `${after}\0`, 'message0', limit);
   const items = rows.map(({ key, value }) => viewOf(key, decodeRow<MessageRow>(value), isGivenUp));
-  const isKept = ({ triedMs }: MessageView): boolean => (triedMs ?? loggedMs) >= loggedMs - UNDELIVERED_KEPT_MS;
+  const isKept = ({ triedMs }: NotificationView): boolean => (triedMs ?? loggedMs) >= loggedMs - UNDELIVERED_KEPT_MS;
   const total = isGivenUp ? messages.undeliveredNext - messages.undeliveredFirst : messages.due;
   return { items: isGivenUp ? items.filter(isKept) : items, total };
 }
@@ -52,7 +52,7 @@ function viewOf(
   key: string,
   { about, sinceMs, triedMs, tries, undelivered }: MessageRow,
   isGivenUp: boolean,
-): MessageView {
+): NotificationView {
   return {
     key,
     what: about.type === 'output' ? 'output' : about.happening,

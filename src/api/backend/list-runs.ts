@@ -5,8 +5,8 @@
 
 import { pause } from '../../base/system-clock.ts';
 import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
-import { tellingAttempt } from '../../jobs/outcome-words.ts';
-import { shownKey } from '../../jobs/repeat-key.ts';
+import { decisiveAttempt } from '../../jobs/outcome-words.ts';
+import { unescapeKey } from '../../jobs/repeat-key.ts';
 import { isFinished, type RunState } from '../../jobs/run.ts';
 import { executionsOf, runView } from '../../scheduler/state/reader.ts';
 import { decodeRow } from '../../scheduler/state/row-bytes.ts';
@@ -16,11 +16,11 @@ import type { StatusRow } from '../../scheduler/state/status-row.ts';
 import type { ListedRun } from '../../scheduler/state/views.ts';
 import { delayedRuns, delayedRunsWithKey } from './delayed-runs.ts';
 import type { DiskReader } from './disk-reader.ts';
-import { hasMetadata, hasText, type OfJobs } from './list-jobs.ts';
-import { RUN_LISTS, type RunPlace } from './run-place.ts';
+import { hasMetadata, hasText, type JobScope } from './list-jobs.ts';
+import { RUN_LISTS, type RunCursor } from './run-place.ts';
 import { finishedRuns, nextTryMs } from './runs-of-job.ts';
 
-export interface RunFilter extends OfJobs {
+export interface RunFilter extends JobScope {
   /** Null matches any state. */
   readonly states: readonly RunState[] | null;
   /** Selects runs that are active or finished since this time. */
@@ -38,18 +38,18 @@ export interface RunFilter extends OfJobs {
   readonly key?: string;
   readonly metadata: Readonly<Record<string, string>>;
   readonly limit: number;
-  readonly cursor: RunPlace | null;
+  readonly cursor: RunCursor | null;
 }
 
 export interface RunsPage {
   readonly items: readonly ListedRun[];
-  readonly next: RunPlace | null;
+  readonly next: RunCursor | null;
   /** For a list without paging: there may be more runs. */
   readonly isCut?: boolean;
 }
 
 interface Found {
-  readonly place: RunPlace;
+  readonly place: RunCursor;
   /** The state from the index of finished runs, which saves reading runs that do not match. */
   readonly state?: RunRow['state'];
   /** Non-matching runs skipped before this one. */
@@ -82,7 +82,7 @@ export async function listRuns(
     for await (const { place, state, skipped = 0, isPassed } of runsFrom(reader, { ...filter, list, uid, after })) {
       rows += 1 + skipped;
       if (isPassed !== true && isWanted(state, filter.states) && isOfWantedJob(place.run)) {
-        const found = lookAt(reader, place.run);
+        const found = readListedRun(reader, place.run);
         rows += found?.rows ?? 1;
         if (found !== undefined && matches(found, filter)) items.push(await withNextTry(reader, found));
         if (rows % ROWS_PER_TURN < (found?.rows ?? 1)) await pause();
@@ -96,16 +96,16 @@ export async function listRuns(
 /** Selects the active and finished lists. Delayed runs are omitted by default, since there may be a million. */
 const LISTED: readonly RunState[] = ['pending', 'succeeded'];
 
-function listOf(state: RunState): RunPlace['list'] {
+function listOf(state: RunState): RunCursor['list'] {
   if (state === 'delayed') return state;
   return isFinished(state) ? 'ended' : 'open';
 }
 
 interface Wanted extends Pick<RunFilter, 'sinceMs' | 'untilMs' | 'states' | 'key'> {
-  readonly list: RunPlace['list'];
+  readonly list: RunCursor['list'];
   /** Null for all jobs. */
   readonly uid: string | null;
-  readonly after: RunPlace | null;
+  readonly after: RunCursor | null;
 }
 
 function isWanted(state: RunRow['state'] | undefined, states: RunFilter['states']): boolean {
@@ -116,12 +116,12 @@ function runsFrom(reader: DiskReader, wanted: Wanted): AsyncIterable<Found> {
   const { list, uid, after, key } = wanted;
   if (list === 'delayed')
     return key === undefined ? delayedRuns(reader, uid, after) : delayedRunsWithKey(reader, uid, key, after);
-  if (list === 'open') return openRuns(reader, uid, after);
+  if (list === 'open') return activeRuns(reader, uid, after);
   return uid === null ? endedRuns(reader, wanted) : endedRunsOf(reader, uid, wanted);
 }
 
 /** Ordered by when each started waiting or running. Their number is bounded by slots and `pending-runs`. */
-async function* openRuns(reader: DiskReader, uid: string | null, after: RunPlace | null): AsyncIterable<Found> {
+async function* activeRuns(reader: DiskReader, uid: string | null, after: RunCursor | null): AsyncIterable<Found> {
   const since = new Map<string, number>();
   const note = (run: string, atMs: number) => since.set(run, Math.max(since.get(run) ?? 0, atMs));
   // IDs start with the UID and `-`, and `.` is the next character in ASCII.
@@ -132,20 +132,20 @@ async function* openRuns(reader: DiskReader, uid: string | null, after: RunPlace
   });
   await reader.each<WaitRow>(`wait/${first}`, `wait/${last}`, ({ run, fromMs }) => note(run, fromMs));
   // A run queued behind other runs of its job has neither an `open/` nor a `wait/` row.
-  let looks = 0;
+  let visited = 0;
   for (const own of new Set([...since.keys()].map((run) => partsOfRun(run)[0]))) {
-    if (++looks % ROWS_PER_TURN === 0) await pause();
+    if (++visited % ROWS_PER_TURN === 0) await pause();
     const queued = reader.get<StatusRow>(keys.status(own))?.queued ?? null;
     const row = queued === null ? undefined : reader.get<RunRow>(keys.run(own, queued));
     if (row !== undefined) note(row.id, row.createdMs);
   }
-  const places = [...since].map(([run, atMs]): RunPlace => ({ list: 'open', at: padded(atMs, 15), run }));
-  places.sort((left, right) => (isBefore(left, right) ? -1 : 1));
-  for (const place of places) if (after === null || isBefore(after, place)) yield { place };
+  const cursors = [...since].map(([run, atMs]): RunCursor => ({ list: 'open', at: padded(atMs, 15), run }));
+  cursors.sort((left, right) => (isBefore(left, right) ? -1 : 1));
+  for (const place of cursors) if (after === null || isBefore(after, place)) yield { place };
 }
 
 /** Newest first. */
-function isBefore(left: RunPlace, right: RunPlace): boolean {
+function isBefore(left: RunCursor, right: RunCursor): boolean {
   return left.at === right.at ? left.run > right.run : left.at > right.at;
 }
 
@@ -222,7 +222,7 @@ export function jobMatcher(
   };
 }
 
-interface Looked {
+interface ReadRun {
   readonly item: ListedRun;
   readonly rows: number;
   /** No attempt is active. */
@@ -230,7 +230,7 @@ interface Looked {
 }
 
 /** Undefined if the run was pruned or its job was deleted. */
-export function lookAt(reader: DiskReader, run: string): Looked | undefined {
+export function readListedRun(reader: DiskReader, run: string): ReadRun | undefined {
   const [uid, key] = partsOfRun(run);
   const row = reader.get<RunRow>(keys.run(uid, key));
   if (row === undefined || reader.get(keys.status(uid)) === undefined) return undefined;
@@ -241,17 +241,17 @@ export function lookAt(reader: DiskReader, run: string): Looked | undefined {
   const tookMs = startedMs === null || endedMs === null ? null : Math.max(0, endedMs - startedMs);
   const nodes = [...new Set(executions.map(({ nodeName }) => nodeName))];
   const isIdle = executions.every(({ state }) => state !== 'assigned');
-  const telling = tellingAttempt(executions, ({ state }) => state);
+  const telling = decisiveAttempt(executions, ({ state }) => state);
   return { item: { run: runView(row), nodes, startedMs, tookMs, telling }, rows: 2 + executions.length, isIdle };
 }
 
 /** Adds the retry time to a run that is between attempts, and so still `running`. */
-async function withNextTry(reader: DiskReader, { item, isIdle }: Looked): Promise<ListedRun> {
+async function withNextTry(reader: DiskReader, { item, isIdle }: ReadRun): Promise<ListedRun> {
   const nextMs = isIdle ? await nextTryMs(reader, item.run) : null;
   return nextMs === null ? item : { ...item, nextTryMs: nextMs };
 }
 
-function matches({ item: { run, nodes } }: Looked, { states, node, key }: RunFilter): boolean {
-  const hasKey = key === undefined || (run.key !== undefined && shownKey(run.key) === key);
+function matches({ item: { run, nodes } }: ReadRun, { states, node, key }: RunFilter): boolean {
+  const hasKey = key === undefined || (run.key !== undefined && unescapeKey(run.key) === key);
   return (states === null || states.includes(run.state)) && (node === null || nodes.includes(node)) && hasKey;
 }

@@ -5,18 +5,18 @@
  * A dependent job has no scheduled times, only parent successes that started no run. One run catches up on all of them,
  * so only the latest counts.
  */
-import type { NamedTimes } from '../../jobs/catch-up.ts';
+import type { ScheduleInContext } from '../../jobs/catch-up.ts';
 import type { FireReason, MissedKind } from '../../jobs/fire.ts';
 import { countInstants, dayStartOf, previousInstant } from '../../jobs/next.ts';
 import { CAUSE } from '../../jobs/run.ts';
-import { missingParents, startsBy } from '../../jobs/starts-by.ts';
+import { missingParents, triggersOf } from '../../jobs/starts-by.ts';
 import type { Schedules } from '../../scheduler/leader/schedules.ts';
 import { executionsOf } from '../../scheduler/state/reader.ts';
 import { RESTORED } from '../../scheduler/state/restored.ts';
 import { keys } from '../../scheduler/state/row-keys.ts';
 import type { FireRow, JobRow, RunRow } from '../../scheduler/state/rows.ts';
 import type { StatusRow } from '../../scheduler/state/status-row.ts';
-import { ledgerTimeOf } from '../../scheduler/state/triggers.ts';
+import { fireTimeOf } from '../../scheduler/state/triggers.ts';
 import type { DiskReader } from './disk-reader.ts';
 import { newestFires } from './read-fires.ts';
 import { runsOfJob } from './runs-of-job.ts';
@@ -29,7 +29,7 @@ export interface MissedRange {
   readonly timesMax: number;
 }
 
-export interface MissedStretch {
+export interface MissedPeriod {
   readonly firstMs: number;
   readonly lastMs: number;
   readonly count: number;
@@ -42,7 +42,7 @@ export interface MissedStretch {
 
 export interface MissedTimes {
   /** Newest first, as are `times`. */
-  readonly stretches: readonly MissedStretch[];
+  readonly stretches: readonly MissedPeriod[];
   readonly times: readonly number[];
   /** Counts of the kinds that were not requested. */
   readonly others: Readonly<Record<MissedKind, number>>;
@@ -50,10 +50,10 @@ export interface MissedTimes {
   readonly lackingParents: readonly string[];
 }
 
-interface Found extends MissedStretch {
+interface Found extends MissedPeriod {
   readonly kind: MissedKind | 'missed';
   /** The schedule that generated the times. Null if there is none, in which case the last time represents all. */
-  readonly reading: NamedTimes | null;
+  readonly reading: ScheduleInContext | null;
 }
 
 export async function readMissed(
@@ -64,25 +64,25 @@ export async function readMissed(
 ): Promise<MissedTimes> {
   const { fireHead, lastErrorMs, arrived } = reader.get<StatusRow>(keys.status(row.uid)) as StatusRow;
   const found: Found[] = [];
-  const madeUp: FireRow[] = [];
+  const backfilledFires: FireRow[] = [];
   for await (const fire of newestFires(reader, row.uid, toMs)) {
     if (fire.lastMs < fromMs) break;
-    if (fire.isMadeUp === true) madeUp.push(fire);
+    if (fire.isMadeUp === true) backfilledFires.push(fire);
     const kind = kindOf(fire);
     const isPast = fire.isTrigger === true && fire.firstMs !== fireHead;
     if (kind === undefined || isPast) continue;
     const { firstMs, lastMs, count, reason, lastIndex: index } = fire;
     const outcome = fire.outcome === 'missed' ? 'missed' : 'skipped';
     const reading = fire.isTrigger === true ? null : schedules.timesOf(reader, row, fire.generation);
-    const stretch = { firstMs, lastMs, count, outcome, reason, index, kind, reading } as const;
-    found.push(...within(stretch, fromMs, toMs));
+    const period = { firstMs, lastMs, count, outcome, reason, index, kind, reading } as const;
+    found.push(...within(period, fromMs, toMs));
   }
   // Lost runs count as errors. Allow an hour for clock skew between nodes.
   const isAnyLost = lastErrorMs !== null && lastErrorMs + HOUR_MS >= fromMs;
   if (found.length === 0 && !isAnyLost) return NOTHING;
   const { backfilled, lost } = await readRuns(reader, row, fromMs, toMs);
-  const isMadeUp = (atMs: number) => madeUp.some(({ firstMs, lastMs }) => firstMs <= atMs && atMs <= lastMs);
-  const open = found.flatMap((stretch) => without(stretch, backfilled));
+  const isMadeUp = (atMs: number) => backfilledFires.some(({ firstMs, lastMs }) => firstMs <= atMs && atMs <= lastMs);
+  const open = found.flatMap((period) => without(period, backfilled));
   for (const atMs of lost) {
     if (!backfilled.includes(atMs) && !isMadeUp(atMs)) open.push({ ...LOST, firstMs: atMs, lastMs: atMs });
   }
@@ -91,7 +91,7 @@ export async function readMissed(
   const others = { paused: 0, restored: 0, skipped: 0 };
   for (const { kind, count } of open) if (kind !== 'missed' && !also.includes(kind)) others[kind] += count;
   return {
-    stretches: wanted.map(({ kind: _, reading: __, ...stretch }) => stretch),
+    stretches: wanted.map(({ kind: _, reading: __, ...period }) => period),
     times: timesIn(wanted, timesMax),
     others,
     lackingParents: lackingParents(row, arrived, wanted),
@@ -101,7 +101,7 @@ export async function readMissed(
 /** Times without a schedule are ignored: their run started, or a parent triggered them. */
 function lackingParents({ job }: JobRow, arrived: StatusRow['arrived'], stretches: readonly Found[]) {
   const newest = stretches.find(({ reading }) => reading !== null);
-  if (!newest?.reading || job.after === null || !startsBy(job).isScheduled) return [];
+  if (!newest?.reading || job.after === null || !triggersOf(job).isScheduled) return [];
   const sinceMs = dayStartOf(newest.reading.context, newest.lastMs);
   return sinceMs === null ? [] : missingParents(job, arrived, sinceMs);
 }
@@ -122,29 +122,29 @@ function kindOf({ outcome, reason, isMadeUp, fills }: FireRow): Found['kind'] | 
   return outcome;
 }
 
-function within(stretch: Found, fromMs: number, toMs: number): readonly Found[] {
-  const { firstMs, lastMs, reading } = stretch;
-  if (reading === null) return lastMs <= toMs ? [stretch] : [];
+function within(period: Found, fromMs: number, toMs: number): readonly Found[] {
+  const { firstMs, lastMs, reading } = period;
+  if (reading === null) return lastMs <= toMs ? [period] : [];
   return fromMs <= firstMs && lastMs <= toMs
-    ? [stretch]
-    : part(stretch, Math.max(fromMs, firstMs), Math.min(toMs, lastMs));
+    ? [period]
+    : part(period, Math.max(fromMs, firstMs), Math.min(toMs, lastMs));
 }
 
 /** `leftOut` must be in ascending order. */
-function without(stretch: Found, leftOut: readonly number[]): readonly Found[] {
-  const { firstMs, lastMs, reading } = stretch;
-  if (reading === null) return leftOut.includes(lastMs) ? [] : [stretch];
+function without(period: Found, leftOut: readonly number[]): readonly Found[] {
+  const { firstMs, lastMs, reading } = period;
+  if (reading === null) return leftOut.includes(lastMs) ? [] : [period];
   const inside = leftOut.filter((atMs) => firstMs <= atMs && atMs <= lastMs);
-  if (inside.length === 0) return [stretch];
+  if (inside.length === 0) return [period];
   const starts = [firstMs, ...inside.map((atMs) => atMs + 1)];
   const ends = [...inside.map((atMs) => atMs - 1), lastMs];
-  return starts.flatMap((startMs, place) => part(stretch, startMs, ends[place] as number));
+  return starts.flatMap((startMs, position) => part(period, startMs, ends[position] as number));
 }
 
-function part(stretch: Found, fromMs: number, toMs: number): readonly Found[] {
-  const { schedule, context } = stretch.reading as NamedTimes;
+function part(period: Found, fromMs: number, toMs: number): readonly Found[] {
+  const { schedule, context } = period.reading as ScheduleInContext;
   const { count, firstMs, lastMs } = countInstants(schedule, context, fromMs - 1, toMs);
-  return firstMs === null || lastMs === null ? [] : [{ ...stretch, firstMs, lastMs, count }];
+  return firstMs === null || lastMs === null ? [] : [{ ...period, firstMs, lastMs, count }];
 }
 
 function timesIn(stretches: readonly Found[], timesMax: number): readonly number[] {
@@ -170,7 +170,7 @@ async function readRuns(reader: DiskReader, { uid }: JobRow, fromMs: number, toM
     // A run never finishes before its scheduled time.
     if (run.finishedMs !== null && run.finishedMs < fromMs) break;
     if (run.cause === CAUSE.backfill && run.state !== 'missed') note(backfilled, run.scheduledAtMs);
-    else if (isLost(reader, uid, run)) note(lost, ledgerTimeOf(run));
+    else if (isLost(reader, uid, run)) note(lost, fireTimeOf(run));
   }
   const inOrder = (times: ReadonlySet<number>) => [...times].sort((left, right) => left - right);
   return { backfilled: inOrder(backfilled), lost: inOrder(lost) };
@@ -180,5 +180,5 @@ async function readRuns(reader: DiskReader, { uid }: JobRow, fromMs: number, toM
 function isLost(reader: DiskReader, uid: string, run: RunRow): boolean {
   if (run.state !== 'failed' && run.state !== 'partially-failed') return false;
   const attempts = executionsOf(reader, uid, run);
-  return attempts.some(({ state }, place) => state === 'lost' && (attempts[place + 1]?.attempt ?? 1) === 1);
+  return attempts.some(({ state }, position) => state === 'lost' && (attempts[position + 1]?.attempt ?? 1) === 1);
 }

@@ -10,7 +10,7 @@ import type { FireRow, JobRow, RunRow } from '../../scheduler/state/rows.ts';
 import type { StatusRow } from '../../scheduler/state/status-row.ts';
 import type { DiskReader } from './disk-reader.ts';
 
-export interface NominalTime {
+export interface ScheduledTime {
   /** Null if no time was requested and none has an outcome yet. */
   readonly atMs: number | null;
   /** `undecided` is a scheduled time without an outcome yet. If it will be skipped, `reason` says why. */
@@ -25,12 +25,12 @@ export interface NominalTime {
 }
 
 /** `askedMs` selects a whole second, since `@at` can fall within one. Null selects the latest time with an outcome. */
-export async function readNominalTime(
+export async function readScheduledTime(
   reader: DiskReader,
   schedules: Schedules,
   row: JobRow,
   askedMs: number | null,
-): Promise<NominalTime> {
+): Promise<ScheduledTime> {
   const { uid } = row;
   const fire = await fireBefore(reader, uid, askedMs === null ? Number.MAX_SAFE_INTEGER : askedMs + SECOND_MS - 1);
   const present = schedules.timesOf(reader, row, row.generation);
@@ -45,14 +45,14 @@ export async function readNominalTime(
   const atMs = namedMs !== null && namedMs < aboutMs + SECOND_MS ? namedMs : aboutMs;
   const nextMs = nextInstant(schedule, context, isCovered ? atMs : Math.max(atMs, row.openedMs));
   const previousMs = previousInstant(schedule, context, atMs - 1);
-  const isNamed = previousInstant(schedule, context, atMs) === atMs;
-  if (isCovered && (isNamed || atMs === fire.firstMs || atMs === fire.lastMs)) {
+  const isScheduled = previousInstant(schedule, context, atMs) === atMs;
+  if (isCovered && (isScheduled || atMs === fire.firstMs || atMs === fire.lastMs)) {
     const { outcome, reason, isMadeUp } = fire;
     const found = { atMs, outcome, reason, run: runAt(reader, uid, atMs), previousMs, nextMs };
     return isMadeUp ? { ...found, isMadeUp } : found;
   }
   // The current schedule applies only since it was set; earlier times had another schedule or none.
-  const isUndecided = isNamed && atMs > Math.max(cursorMs, row.openedMs);
+  const isUndecided = isScheduled && atMs > Math.max(cursorMs, row.openedMs);
   const lastMs = previousMs !== null && previousMs > row.openedMs ? previousMs : (fire?.lastMs ?? null);
   if (!isUndecided) return { ...NOT_DUE, atMs, previousMs: lastMs, nextMs };
   const timeline = { ...schedules.sourceOf(row, 0), disabled: false, expiresAtMs: endMsOf(row.job, status) };

@@ -7,7 +7,7 @@ import { messageOf } from '../../base/errors.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { oneLine } from '../../messages/plain-text.ts';
-import { type AskPost, askPost, PostRefusal } from '../../messages/system-post.ts';
+import { type AskPost, askPost, HttpStatusError } from '../../messages/system-post.ts';
 import type { FinishedRun } from '../../scheduler/state/intent.ts';
 import { executionsOf, runView } from '../../scheduler/state/reader.ts';
 import { keys } from '../../scheduler/state/row-keys.ts';
@@ -64,11 +64,11 @@ export function sendTraces(options: TracesOptions): () => Promise<void> {
 class TraceSender {
   readonly #options: TracesOptions;
   readonly #end = new AbortController();
-  #place: EndedPlace | null = null;
+  #cursor: ExportCursor | null = null;
   #failures = 0;
   /** Intervals to skip before the next attempt. */
-  #rest = 0;
-  #hasToldOfRejected = false;
+  #backoffTicks = 0;
+  #hasLoggedRejection = false;
 
   constructor(options: TracesOptions) {
     this.#options = options;
@@ -80,29 +80,29 @@ class TraceSender {
   }
 
   isResting(): boolean {
-    this.#rest -= 1;
-    return this.#rest >= 0;
+    this.#backoffTicks -= 1;
+    return this.#backoffTicks >= 0;
   }
 
   /** Never rejects: unsent runs are read again next time. */
   async send(): Promise<void> {
     const { reader, isLeader, log } = this.#options;
     try {
-      if (!isLeader() || this.#place === null) {
+      if (!isLeader() || this.#cursor === null) {
         const loggedMs = reader.get<MetaRow>(keys.meta)?.loggedMs ?? 0;
-        this.#place = { sinceMs: Math.max(0, loggedMs - OVERLAP_MS), read: new Set() };
+        this.#cursor = { sinceMs: Math.max(0, loggedMs - OVERLAP_MS), read: new Set() };
       }
       while (isLeader() && !this.#end.signal.aborted) {
-        const { runs, next, hasMore } = await readEnded(reader, this.#place, RUNS_PER_POST);
+        const { runs, next, hasMore } = await readEnded(reader, this.#cursor, RUNS_PER_POST);
         if (runs.length > 0) await this.#post(runs);
-        this.#place = next;
+        this.#cursor = next;
         if (!hasMore) return;
       }
     } catch (error) {
       if (this.#failures === 0 && !this.#end.signal.aborted) log.warn(`traces wait: ${messageOf(error)}`);
       this.#failures += 1;
-      const { pauseMs = null } = error instanceof PostRefusal ? error : {};
-      this.#rest =
+      const { pauseMs = null } = error instanceof HttpStatusError ? error : {};
+      this.#backoffTicks =
         pauseMs === null
           ? Math.min(PAUSES_MAX, 2 ** this.#failures) - 1
           : Math.ceil(Math.min(pauseMs, ASKED_MS_MAX) / PAUSE_MS);
@@ -139,8 +139,8 @@ class TraceSender {
     const { log, metrics } = this.#options;
     const { rejected, reason } = rejectedIn(answer);
     metrics.count('carillon_trace_spans_rejected_total', {}, rejected);
-    if (this.#hasToldOfRejected || (rejected === 0 && reason === '')) return;
-    this.#hasToldOfRejected = true;
+    if (this.#hasLoggedRejection || (rejected === 0 && reason === '')) return;
+    this.#hasLoggedRejection = true;
     log.warn(`the collector has rejected ${rejected} spans of traces: ${reason || 'it does not say why'}`);
   }
 
@@ -165,10 +165,10 @@ class TraceSender {
 
 const PATH = '/v1/traces';
 /** The retryable statuses according to the OTLP/HTTP specification. */
-const PASSING = [429, 502, 503, 504];
+const RETRYABLE_STATUSES = [429, 502, 503, 504];
 
 function isRefused(error: unknown): boolean {
-  return error instanceof PostRefusal && error.status >= 400 && !PASSING.includes(error.status);
+  return error instanceof HttpStatusError && error.status >= 400 && !RETRYABLE_STATUSES.includes(error.status);
 }
 
 /** Protobuf JSON encodes 64-bit numbers as strings. A response in any other format is ignored. */
@@ -199,7 +199,7 @@ function decoded(text: string): string {
 }
 
 /** The exporter's position in the index of finished runs. */
-export interface EndedPlace {
+export interface ExportCursor {
   readonly sinceMs: number;
   /** Runs already read that finished at exactly `sinceMs`; more with that time may follow. */
   readonly read: ReadonlySet<string>;
@@ -207,24 +207,24 @@ export interface EndedPlace {
 
 interface EndedPage {
   readonly runs: readonly Pick<FinishedRun, 'run' | 'executions'>[];
-  readonly next: EndedPlace;
+  readonly next: ExportCursor;
   readonly hasMore: boolean;
 }
 
 /** Skips runs that have been pruned. */
-export async function readEnded(reader: DiskReader, place: EndedPlace, runsMax: number): Promise<EndedPage> {
-  const rows = await reader.page(keys.ended(place.sinceMs, ''), 'ended0', runsMax + place.read.size);
+export async function readEnded(reader: DiskReader, cursor: ExportCursor, runsMax: number): Promise<EndedPage> {
+  const rows = await reader.page(keys.ended(cursor.sinceMs, ''), 'ended0', runsMax + cursor.read.size);
   const source = reader.asSource();
   const runs: EndedPage['runs'][number][] = [];
-  let { sinceMs, read } = { sinceMs: place.sinceMs, read: new Set(place.read) };
+  let { sinceMs, read } = { sinceMs: cursor.sinceMs, read: new Set(cursor.read) };
   for (const { key } of rows) {
     const [, at = '', id = ''] = key.split('/');
-    if (place.read.has(id)) continue;
+    if (cursor.read.has(id)) continue;
     if (Number(at) !== sinceMs) [sinceMs, read] = [Number(at), new Set()];
     read.add(id);
     const [uid, own] = partsOfRun(id);
     const row = reader.get<RunRow>(keys.run(uid, own));
     if (row !== undefined) runs.push({ run: runView(row), executions: executionsOf(source, uid, row) });
   }
-  return { runs, next: { sinceMs, read }, hasMore: rows.length === runsMax + place.read.size };
+  return { runs, next: { sinceMs, read }, hasMore: rows.length === runsMax + cursor.read.size };
 }

@@ -21,7 +21,7 @@ export interface ReadableStateOptions {
 
 /** How long after start-up reads wait for a leader. Servers that start together elect one sooner. */
 const START_MS = 5_000;
-const LOOK_MS = 50;
+const POLL_MS = 50;
 const REMOVED = 'this server is no longer a cluster member, so its data is stale: ask another server';
 
 export class ReadableState {
@@ -74,7 +74,7 @@ export class ReadableState {
       } catch (error) {
         if (!(error instanceof CodedError) || error.code !== 'no-leader') throw error;
         if (clock.monotonic() - this.#startedMs >= START_MS) return undefined;
-        await pauseOn(clock, LOOK_MS);
+        await pauseOn(clock, POLL_MS);
       }
     }
   }

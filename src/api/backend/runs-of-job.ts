@@ -1,6 +1,6 @@
 /** Iterates over the runs of one job. */
 import { pause } from '../../base/system-clock.ts';
-import { keptRuns } from '../../scheduler/state/reader.ts';
+import { retainedRuns } from '../../scheduler/state/reader.ts';
 import { decodeRow } from '../../scheduler/state/row-bytes.ts';
 import { keys } from '../../scheduler/state/row-keys.ts';
 import type { RunRow, WaitRow } from '../../scheduler/state/rows.ts';
@@ -36,7 +36,7 @@ export async function* finishedRuns(
   before: number,
 ): AsyncIterable<{ readonly number: number; readonly run: RunRow }> {
   let rows = 0;
-  for (const { number, run } of keptRuns(reader, uid, status, before)) {
+  for (const { number, run } of retainedRuns(reader, uid, status, before)) {
     if (++rows % ROWS_PER_TURN === 0) await pause();
     if (run !== undefined) yield { number, run };
   }

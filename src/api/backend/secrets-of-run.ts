@@ -1,7 +1,7 @@
 import type { SecretOpener } from '../../executors/secrets/open-secrets.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { fullJob } from '../../jobs/job.ts';
-import { withRunChange } from '../../jobs/run.ts';
+import { withRunOverrides } from '../../jobs/run.ts';
 import { secretNames } from '../../jobs/secrets/references.ts';
 import type { RecordRow } from '../../scheduler/state/record-rows.ts';
 import { keys } from '../../scheduler/state/row-keys.ts';
@@ -13,7 +13,10 @@ export function secretsOfRun(reader: DiskReader, run: string, box: SecretOpener 
   const [uid, key] = partsOfRun(run);
   const job = reader.get<JobRow>(keys.job(uid));
   if (job === undefined) return [];
-  const { executor, executorConfig } = withRunChange(fullJob(job.job), reader.get<RunRow>(keys.run(uid, key))?.change);
+  const { executor, executorConfig } = withRunOverrides(
+    fullJob(job.job),
+    reader.get<RunRow>(keys.run(uid, key))?.change,
+  );
   return secretNames(executor, executorConfig ?? {}).flatMap((name) => {
     const sealed = reader.get<RecordRow<'secret'>>(keys.record('secret', name))?.value.sealed;
     return (sealed === undefined ? undefined : box?.open(name, sealed)) ?? [];

@@ -3,12 +3,12 @@
 import type { ActorRef } from '../../actors/actor.ts';
 import { askPromise } from '../../actors/ask.ts';
 import type { BackupItem } from '../../backup/backup-format.ts';
-import { type BackupWanted, refusePartial, stateItems } from '../../backup/state-items.ts';
+import { type BackupScope, refusePartial, stateItems } from '../../backup/state-items.ts';
 import { CodedError } from '../../base/errors.ts';
 import type { CallsAnswer, CallsMessage, SubmitAnswer, WaitAnswer } from '../../calls/calls-message.ts';
 import type { MembershipAnswer, MembershipRequest } from '../../calls/membership-requests.ts';
-import type { OutputPart, PartWanted } from '../../executors/executor.ts';
-import type { OutputAnswer, OutputMessage } from '../../executors/results/output-actor.ts';
+import type { OutputPart, OutputRange } from '../../executors/executor.ts';
+import type { OutputMessage, OutputReply } from '../../executors/results/output-actor.ts';
 import { parseRunId } from '../../jobs/ids.ts';
 import type { Schedules } from '../../scheduler/leader/schedules.ts';
 import type { Submission } from '../../scheduler/state/intent.ts';
@@ -32,8 +32,8 @@ import type {
   Submitted,
 } from './backend.ts';
 import type { ChangeFeed, ChangeListener, JobNames } from './change-feed.ts';
-import { ClusterFacts } from './cluster-facts.ts';
-import { countEnded } from './count-ended.ts';
+import { ClusterInfoCache } from './cluster-facts.ts';
+import { countFinished } from './count-ended.ts';
 import { countStarts, type StartsRange } from './count-starts.ts';
 import { whyNoLeader } from './disk-facts.ts';
 import type { DiskReader } from './disk-reader.ts';
@@ -42,13 +42,13 @@ import { JobIndex } from './job-index.ts';
 import { type AuditFilter, listAudit } from './list-audit.ts';
 import { type ExecutionOrder, LIST_MAX, listExecutions, readExecution } from './list-executions.ts';
 import { type FailureFilter, listFailures } from './list-failures.ts';
-import { type JobFilter, listJobs, NameMarks } from './list-jobs.ts';
-import { listMessages, type MessageFilter } from './list-messages.ts';
+import { type JobFilter, listJobs, SparseNameIndex } from './list-jobs.ts';
+import { listNotifications, type NotificationFilter } from './list-messages.ts';
 import { listNewestRuns } from './list-newest-runs.ts';
 import { listBusy, listNodes } from './list-nodes.ts';
 import { listRuns, type RunFilter } from './list-runs.ts';
 import { type MissedRange, readMissed } from './missed-times.ts';
-import { readNominalTime } from './nominal-time.ts';
+import { readScheduledTime } from './nominal-time.ts';
 import { type FireRange, readFires, unplannedRuns } from './read-fires.ts';
 import { readVersions } from './read-versions.ts';
 import { ReadableState, type ReadableStateOptions } from './readable-state.ts';
@@ -73,7 +73,7 @@ interface ServerBackendOptions extends ReadableStateOptions {
   readonly progressNow: () => Progress;
   readonly readOutput: (execution: string) => Uint8Array | undefined;
   /** The output actor, which fetches output from other nodes. Null if there are none. */
-  readonly outputs: ActorRef<OutputMessage, OutputAnswer> | null;
+  readonly outputs: ActorRef<OutputMessage, OutputReply> | null;
   readonly checks: () => HealthView['checks'];
   readonly metrics: () => Promise<string>;
 }
@@ -93,9 +93,9 @@ export class ServerBackend implements Backend {
   readonly #reader: DiskReader;
   readonly #state: ReadableState;
   readonly #freshness: Freshness;
-  readonly #marks = new NameMarks();
+  readonly #marks = new SparseNameIndex();
   readonly #jobIndex: JobIndex;
-  readonly #facts: ClusterFacts;
+  readonly #facts: ClusterInfoCache;
   readonly #waiting: WaitingRuns;
 
   constructor(options: ServerBackendOptions) {
@@ -115,7 +115,7 @@ export class ServerBackend implements Backend {
       loggedMs: () => reader.get<MetaRow>(keys.meta)?.loggedMs ?? 0,
     });
     this.#waiting = new WaitingRuns(reader, clock);
-    this.#facts = new ClusterFacts(reader, cluster);
+    this.#facts = new ClusterInfoCache(reader, cluster);
     this.#jobIndex = new JobIndex({ reader, changes, toldIndex: () => progressNow().storedIndex });
   }
 
@@ -217,9 +217,9 @@ export class ServerBackend implements Backend {
     return { versions: readVersions(this.#reader, job), index };
   }
 
-  async messages(filter: MessageFilter): ReturnType<Backend['messages']> {
+  async messages(filter: NotificationFilter): ReturnType<Backend['messages']> {
     const index = await this.#stored();
-    return { ...(await listMessages(this.#reader, filter)), index };
+    return { ...(await listNotifications(this.#reader, filter)), index };
   }
 
   executions(job: string, order: ExecutionOrder): ReturnType<Backend['executions']> {
@@ -243,7 +243,7 @@ export class ServerBackend implements Backend {
     return bytes?.subarray(Math.max(0, bytes.length - bytesMax));
   }
 
-  async outputPart(node: string, wanted: PartWanted): Promise<OutputPart | null> {
+  async outputPart(node: string, wanted: OutputRange): Promise<OutputPart | null> {
     const { outputs } = this.#options;
     if (outputs === null) return null;
     const outcome = await askPromise(outputs, { type: 'read', node, wanted }, wanted.waitMs + PART_LATE_MS);
@@ -251,7 +251,7 @@ export class ServerBackend implements Backend {
   }
 
   nominalTime(job: string, atMs: number | null): ReturnType<Backend['nominalTime']> {
-    return this.#ofJob(job, (row) => readNominalTime(this.#reader, this.#options.schedules, row, atMs));
+    return this.#ofJob(job, (row) => readScheduledTime(this.#reader, this.#options.schedules, row, atMs));
   }
 
   fires(job: string, range: FireRange): ReturnType<Backend['fires']> {
@@ -274,7 +274,7 @@ export class ServerBackend implements Backend {
 
   async ended(range: StartsRange): ReturnType<Backend['ended']> {
     await this.#stored();
-    return countEnded(this.#reader, range);
+    return countFinished(this.#reader, range);
   }
 
   async settings(): ReturnType<Backend['settings']> {
@@ -368,7 +368,7 @@ export class ServerBackend implements Backend {
     return this.#freshness.staleness();
   }
 
-  async backup(wanted: BackupWanted): ReturnType<Backend['backup']> {
+  async backup(wanted: BackupScope): ReturnType<Backend['backup']> {
     await this.#stored();
     refusePartial(this.#reader.get<MetaRow>(keys.meta) ?? {});
     if (this.#backups >= BACKUPS_MAX)
@@ -378,7 +378,7 @@ export class ServerBackend implements Backend {
 
   #backups = 0;
 
-  async *#takeBackup(wanted: BackupWanted): AsyncGenerator<readonly BackupItem[]> {
+  async *#takeBackup(wanted: BackupScope): AsyncGenerator<readonly BackupItem[]> {
     const { clusterUuid: uuid, version, clock } = this.#options;
     this.#backups += 1;
     try {

@@ -11,7 +11,7 @@ import { keys } from '../../scheduler/state/row-keys.ts';
 import type { MetaRow, NameRow, NodeRow } from '../../scheduler/state/rows.ts';
 import type { StatusRow } from '../../scheduler/state/status-row.ts';
 import type { DiskReader } from './disk-reader.ts';
-import { lookAt } from './list-runs.ts';
+import { readListedRun } from './list-runs.ts';
 import { finishedRuns } from './runs-of-job.ts';
 import { oldestWaitMs } from './waiting-runs.ts';
 
@@ -39,13 +39,13 @@ interface JobFigures {
 }
 
 /** Each function returns null if the job has no value yet. */
-const OF_JOBS: Readonly<Record<string, (job: JobFigures) => Sample | null>> = {
+const JOB_SERIES: Readonly<Record<string, (job: JobFigures) => Sample | null>> = {
   carillon_job_status: ({ status: { status } }) => (status === '' ? null : { labels: { status }, value: 1 }),
   carillon_job_last_success_timestamp_seconds: ({ status: { lastSuccessMs } }) => inSeconds(lastSuccessMs),
   carillon_job_last_run_duration_seconds: ({ last: { tookMs } }) => inSeconds(tookMs),
 };
 
-const AS_DKRON: typeof OF_JOBS = {
+const DKRON_SERIES: typeof JOB_SERIES = {
   dkron_job_executions_succeeded_total: ({ status }) => ({ labels: {}, value: status.successCount }),
   dkron_job_executions_failed_total: ({ status }) => ({ labels: {}, value: status.errorCount }),
 };
@@ -113,7 +113,7 @@ export class StateMetrics {
 
   async #jobs(jobsMax: number): Promise<ReadonlyMap<string, readonly Sample[]>> {
     const { reader, hasDkronNames } = this.#options;
-    const series = hasDkronNames ? { ...OF_JOBS, ...AS_DKRON } : OF_JOBS;
+    const series = hasDkronNames ? { ...JOB_SERIES, ...DKRON_SERIES } : JOB_SERIES;
     const shown = new Map(Object.keys(series).map((name): [string, Sample[]] => [name, []]));
     const lastRuns = new Map<string, LastRun>();
     const names = jobsMax === 0 ? [] : await reader.page(keys.name(''), 'name0', jobsMax);
@@ -139,7 +139,7 @@ export class StateMetrics {
     const { reader } = this.#options;
     const nextNumber = status.finishedNext;
     for await (const { run } of finishedRuns(reader, uid, status, nextNumber))
-      return { nextNumber, tookMs: lookAt(reader, run.id)?.item.tookMs ?? null };
+      return { nextNumber, tookMs: readListedRun(reader, run.id)?.item.tookMs ?? null };
     return { nextNumber, tookMs: null };
   }
 }

@@ -4,7 +4,7 @@
 import type { Clock } from '../../base/time.ts';
 import { causeOfRun, partsOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
-import { holdOf, pausesNow } from '../../scheduler/state/held-runs.ts';
+import { activePauses, deferringPause } from '../../scheduler/state/held-runs.ts';
 import { keys } from '../../scheduler/state/row-keys.ts';
 import type { MetaRow, WaitRow } from '../../scheduler/state/rows.ts';
 import type { JobView, RunView } from '../../scheduler/state/views.ts';
@@ -15,11 +15,11 @@ import { nextTryMs } from './runs-of-job.ts';
  * One response may ask about many jobs, so the waits are cached per applied index. The cache also expires, because a
  * retry starts waiting without a log entry. With many waits, it is reused for longer regardless of changes.
  */
-const KEPT_MS = 1_000;
+const CACHE_MS = 1_000;
 const MANY_WAITS = 1_000;
-const MANY_KEPT_MS = 5_000;
+const MANY_CACHE_MS = 5_000;
 
-interface Kept {
+interface CachedWaits {
   readonly oldest: Promise<ReadonlyMap<string, number>>;
   readonly index: number;
   readonly atMs: number;
@@ -28,7 +28,7 @@ interface Kept {
 export class WaitingRuns {
   readonly #reader: DiskReader;
   readonly #clock: Pick<Clock, 'now' | 'monotonic'>;
-  #kept: Kept | null = null;
+  #cached: CachedWaits | null = null;
 
   constructor(reader: DiskReader, clock: Pick<Clock, 'now' | 'monotonic'>) {
     this.#reader = reader;
@@ -53,10 +53,10 @@ export class WaitingRuns {
     const { waits = 0, appliedIndex: index = 0 } = this.#reader.get<MetaRow>(keys.meta) ?? {};
     if (waits === 0) return Promise.resolve(new Map());
     const atMs = this.#clock.monotonic();
-    const keptMs = waits > MANY_WAITS ? MANY_KEPT_MS : index === this.#kept?.index ? KEPT_MS : 0;
-    if (this.#kept !== null && atMs - this.#kept.atMs < keptMs) return this.#kept.oldest;
+    const cacheMs = waits > MANY_WAITS ? MANY_CACHE_MS : index === this.#cached?.index ? CACHE_MS : 0;
+    if (this.#cached !== null && atMs - this.#cached.atMs < cacheMs) return this.#cached.oldest;
     const oldest = oldestWaits(this.#reader, this.#clock.now());
-    this.#kept = { oldest, index, atMs };
+    this.#cached = { oldest, index, atMs };
     return oldest;
   }
 }
@@ -65,14 +65,14 @@ export class WaitingRuns {
 export async function oldestWaitMs(reader: DiskReader, nowMs: number): Promise<number> {
   if ((reader.get<MetaRow>(keys.meta)?.waits ?? 0) === 0) return 0;
   const source = reader.asSource();
-  const pauses = new Map<string, ReturnType<typeof pausesNow>>();
+  const pauses = new Map<string, ReturnType<typeof activePauses>>();
   let oldestMs = nowMs;
   await reader.each<WaitRow>('wait/', 'wait0', ({ run, fromMs }) => {
     if (fromMs === 0 || fromMs >= oldestMs || causeOfRun(run) === CAUSE.backfill) return;
     const [uid] = partsOfRun(run);
-    const known = pauses.get(uid) ?? pausesNow(source, uid, nowMs);
+    const known = pauses.get(uid) ?? activePauses(source, uid, nowMs);
     pauses.set(uid, known);
-    if (holdOf(source, run, known) === null) oldestMs = fromMs;
+    if (deferringPause(source, run, known) === null) oldestMs = fromMs;
   });
   return nowMs - oldestMs;
 }

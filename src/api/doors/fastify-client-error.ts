@@ -4,7 +4,7 @@ import { writeJson } from '../json-text.ts';
 import { PROBLEM_TYPE, problem } from '../problem.ts';
 
 /** Handles errors that occur before a request is parsed: writes a raw response and closes the connection. */
-export function answerBroken(error: Error & { code?: string }, socket: Socket): void {
+export function handleClientError(error: Error & { code?: string }, socket: Socket): void {
   if (error.code === 'ECONNRESET' || !socket.writable) {
     socket.destroy();
     return;

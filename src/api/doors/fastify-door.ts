@@ -4,37 +4,37 @@ import type { Server as HttpsServer } from 'node:https';
 import { Socket } from 'node:net';
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import { CodedError } from '../../base/errors.ts';
-import type { Lock, Rights } from '../access/identify.ts';
+import type { AuthPolicy, CallerPermissions } from '../access/identify.ts';
 import { bearerToken, hashOfToken } from '../access/token-text.ts';
-import { type Answer, isPresent, type Query } from '../call.ts';
+import { type ApiResponse, isPresent, type Query } from '../call.ts';
 import { EVENTS_TYPE } from '../http-names.ts';
-import { BODY_BYTES_MAX, OF_A_JOB, writeJson, writePrettyJson } from '../json-text.ts';
-import { notHere, PROBLEM_TYPE, problem, problemOf } from '../problem.ts';
-import { answerBroken } from './fastify-client-error.ts';
-import { type DoorCertificate, HANDSHAKE_MS, refusePlainHttp, speakHttps } from './fastify-https.ts';
+import { BODY_BYTES_MAX, JOB_LIMIT_HINT, writeJson, writePrettyJson } from '../json-text.ts';
+import { PROBLEM_TYPE, problem, problemOf, unknownRouteMessage } from '../problem.ts';
+import { handleClientError } from './fastify-client-error.ts';
+import { enableHttps, HANDSHAKE_MS, refusePlainHttp, type ServerCertificate } from './fastify-https.ts';
 import { listen } from './fastify-listen.ts';
 import { HEADER_BYTES_MAX, limitHeader } from './header-limit.ts';
-import { createGuard, foreignPage, isLoopbackHost, pageHeaders } from './http-guard.ts';
+import { createGuard, crossOriginReason, isLoopbackHost, originHeaders } from './http-guard.ts';
 import { OPEN_PATHS, type ProbeContext } from './http-pages.ts';
 import { EVENTS_STALL_MS } from './http-streams.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {
     /** Null if the request was not authenticated here. */
-    rights: Rights | null;
+    rights: CallerPermissions | null;
   }
 }
 
-export interface DoorOptions {
+export interface HttpServerOptions {
   /** Shown in `X-Whom`. */
   readonly nodeName: string;
   /** If set, all routes except the liveness and readiness probes require a token. */
   readonly apiToken?: string | (() => string) | null;
-  readonly tokens?: Lock['tokens'];
+  readonly tokens?: AuthPolicy['tokens'];
   /** Routes that need no token, in addition to the probes. */
   readonly openRoutes?: ReadonlySet<string>;
   /** Enables HTTPS. */
-  readonly certificate?: DoorCertificate | null;
+  readonly certificate?: ServerCertificate | null;
   /** Time limit for receiving a request's headers and body. Default 30 s. */
   readonly requestTimeoutMs?: number;
   /** How long a client may stop reading its response before it is disconnected. Default 60 s. */
@@ -43,7 +43,7 @@ export interface DoorOptions {
   readonly isLoopback?: boolean;
 }
 
-export interface HttpDoor {
+export interface HttpTransport {
   /** For tests, which inject requests without a socket. */
   readonly instance: FastifyInstance;
   /** Returns the actual URL. Throws `address-in-use`, or `settings` for an address that is not local. */
@@ -52,16 +52,16 @@ export interface HttpDoor {
    * Takes over the listening socket of `previous`, without refusing or resetting any connection. Do not close
    * `previous` afterwards.
    */
-  takeOver(previous: HttpDoor, host: string): Promise<void>;
+  takeOver(previous: HttpTransport, host: string): Promise<void>;
   /** Stops accepting requests, waits up to `graceMs` for those in flight, then closes their connections. */
   close(graceMs: number): Promise<void>;
 }
 
-export function createDoor(
-  options: DoorOptions,
+export function createBaseServer(
+  options: HttpServerOptions,
   context: ProbeContext,
   addRoutes: (instance: FastifyInstance) => void,
-): HttpDoor {
+): HttpTransport {
   const {
     requestTimeoutMs = 30_000,
     stallMs = 60_000,
@@ -91,22 +91,22 @@ export function createDoor(
     return503OnClosing: false,
     // Percent-encoding can triple a 255-byte name.
     routerOptions: { maxParamLength: 1_024, ignoreTrailingSlash: false },
-    clientErrorHandler: answerBroken,
+    clientErrorHandler: handleClientError,
     frameworkErrors: (error, _request, reply) => {
-      void sendAnswer(reply, problem('invalid', `invalid URL: ${error.message}`), undefined);
+      void sendResponse(reply, problem('invalid', `invalid URL: ${error.message}`), undefined);
     },
   });
   // Further connections are closed immediately.
   instance.server.maxConnections = 20_000;
-  const cutAll =
+  const closeAll =
     certificate === null
       ? () => instance.server.closeAllConnections()
-      : speakHttps(instance.server as HttpsServer, certificate);
+      : enableHttps(instance.server as HttpsServer, certificate);
 
   // Until the server listens, only this process can reach it.
   let { isLoopback = true } = options;
   takeAnyBody(instance);
-  const lock: Lock = {
+  const lock: AuthPolicy = {
     apiToken: typeof apiToken === 'string' ? () => apiToken : apiToken,
     tokens,
     openTo: apiToken === null ? 'admin' : null,
@@ -122,8 +122,8 @@ export function createDoor(
     instance.addHook('onRequest', async (request, reply) => {
       const refusal = refusePlainHttp(request);
       if (refusal === undefined) return;
-      letBodyPass(request, reply);
-      return sendAnswer(reply, refusal, undefined);
+      drainBody(request, reply);
+      return sendResponse(reply, refusal, undefined);
     });
   }
   instance.addHook('onRequest', async (request, reply) => {
@@ -133,19 +133,19 @@ export function createDoor(
     // Use the matched route, not the raw URL, which has many spellings.
     const path = request.routeOptions.url ?? '';
     if (openRoutes?.has(path) || (OPEN_PATHS.has(path) && lock.openTo === null)) return;
-    const refusal = await refusalOf(request, guard, { isLoopback, hasTokens: tokens !== null });
+    const refusal = await authenticateRequest(request, guard, { isLoopback, hasTokens: tokens !== null });
     if (refusal === undefined) return;
-    letBodyPass(request, reply);
-    return sendAnswer(reply, refusal, undefined);
+    drainBody(request, reply);
+    return sendResponse(reply, refusal, undefined);
   });
   instance.addHook('onSend', (request, reply, _payload, done) => {
     const isOfEvents = reply.getHeader('Content-Type') === EVENTS_TYPE;
-    cutIfStalled(request.raw.socket, reply, isOfEvents ? EVENTS_STALL_MS : stallMs);
+    closeIfStalled(request.raw.socket, reply, isOfEvents ? EVENTS_STALL_MS : stallMs);
     done();
   });
   instance.setErrorHandler((error, request, reply) => {
-    letBodyPass(request, reply);
-    return sendAnswer(reply, answerForError(error, context), queryOf(request));
+    drainBody(request, reply);
+    return sendResponse(reply, errorResponse(error, context), queryOf(request));
   });
   instance.setNotFoundHandler((request, reply) => notFound(request, reply));
   addRoutes(instance);
@@ -167,7 +167,7 @@ export function createDoor(
       instance.server.once('close', () => server.closeAllConnections());
     },
     async close(graceMs) {
-      const timer = context.clock.after(graceMs, cutAll);
+      const timer = context.clock.after(graceMs, closeAll);
       await instance.close().finally(() => timer.cancel());
     },
   };
@@ -178,11 +178,11 @@ function refuseSchema(): never {
 }
 
 /** Authenticates the request and sets `request.rights`, or returns the error response. */
-async function refusalOf(
+async function authenticateRequest(
   request: FastifyRequest,
   guard: ReturnType<typeof createGuard>,
   { isLoopback, hasTokens }: { readonly isLoopback: boolean; readonly hasTokens: boolean },
-): Promise<Answer | undefined> {
+): Promise<ApiResponse | undefined> {
   const { authorization } = request.headers;
   // A node without state cannot verify a client token. It only says why it cannot serve, so let the request through.
   if (!hasTokens && hashOfToken(bearerToken(authorization)) !== null && request.routeOptions.url !== '/metrics')
@@ -195,17 +195,17 @@ async function refusalOf(
   request.rights = found;
   if (found.hasToken === true) return undefined;
   // Without a token, any web page could send requests through a local browser.
-  const reason = foreignPage(pageHeaders(request.headers), isLoopback);
+  const reason = crossOriginReason(originHeaders(request.headers), isLoopback);
   return reason === undefined ? undefined : problem('invalid', reason, { status: 403 });
 }
 
-export function sendAnswer(reply: FastifyReply, answer: Answer, query: Query | undefined): FastifyReply {
+export function sendResponse(reply: FastifyReply, answer: ApiResponse, query: Query | undefined): FastifyReply {
   reply.code(answer.status).headers(answer.headers);
   reply.header('Content-Type', answer.isProblem === true ? PROBLEM_TYPE : JSON_TYPE);
   return reply.send(textOf(answer, query));
 }
 
-export function textOf({ body, isPlain = false }: Answer, query: Query | undefined): string {
+export function textOf({ body, isPlain = false }: ApiResponse, query: Query | undefined): string {
   if (query !== undefined && isPresent(query, 'pretty')) return writePrettyJson(body);
   return isPlain ? JSON.stringify(body) : writeJson(body);
 }
@@ -231,13 +231,13 @@ function takeAnyBody(instance: FastifyInstance): void {
  * Drains the rest of the body, within the request timeout. Closing while the client is still sending would reset the
  * connection, and the client would lose the error response.
  */
-function letBodyPass(request: FastifyRequest, reply: FastifyReply): void {
+function drainBody(request: FastifyRequest, reply: FastifyReply): void {
   reply.removeHeader('connection');
   request.raw.resume();
 }
 
 /** Otherwise Node would hold the response in memory forever for a client that does not read. */
-function cutIfStalled(socket: Socket, reply: FastifyReply, stallMs: number): void {
+function closeIfStalled(socket: Socket, reply: FastifyReply, stallMs: number): void {
   // Injected test requests have no real socket.
   if (!(socket instanceof Socket)) return;
   socket.setTimeout(stallMs);
@@ -256,14 +256,14 @@ export function notFound(request: FastifyRequest, reply: FastifyReply): FastifyR
     const status = request.method === 'GET' || request.method === 'HEAD' ? 301 : 307;
     return reply.redirect(search === undefined ? shorter : `${shorter}?${search}`, status);
   }
-  const answer = problem('not-found', notHere(request.method, shorter));
-  return sendAnswer(reply, answer, queryOf(request));
+  const answer = problem('not-found', unknownRouteMessage(request.method, shorter));
+  return sendResponse(reply, answer, queryOf(request));
 }
 
-function answerForError(error: unknown, context: ProbeContext): Answer {
+function errorResponse(error: unknown, context: ProbeContext): ApiResponse {
   const { statusCode, code, message } = error as { statusCode?: number; code?: string; message?: string };
   if (code === 'FST_ERR_CTP_BODY_TOO_LARGE')
-    return problem('too-large', `the request body exceeds ${BODY_BYTES_MAX} bytes ${OF_A_JOB}`);
+    return problem('too-large', `the request body exceeds ${BODY_BYTES_MAX} bytes ${JOB_LIMIT_HINT}`);
   if (statusCode !== undefined && statusCode >= 400 && statusCode < 500) {
     return problem('invalid', message ?? 'malformed request', { status: statusCode });
   }

@@ -4,49 +4,53 @@
  */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { bearerToken } from '../access/token-text.ts';
-import { type ApiContext, type Call, type HookHeaders, type Operation, warningHeader } from '../call.ts';
+import { type ApiContext, type ApiRequest, type HookHeaders, type Operation, warningHeader } from '../call.ts';
 import { ignoredWarnings } from '../ignored-input.ts';
 import { jobPath } from '../job-json.ts';
-import { OPERATION_ROWS } from '../operation-table.ts';
-import { perform } from '../operations.ts';
-import { LINES_JOB } from '../run-operations.ts';
+import { OPERATION_ENTRIES } from '../operation-table.ts';
+import { dispatchRequest } from '../operations.ts';
+import { EXEC_JOB } from '../run-operations.ts';
 import { UNTIL_HEADER } from '../until.ts';
 import {
-  createDoor,
-  type DoorOptions,
-  type HttpDoor,
+  createBaseServer,
+  type HttpServerOptions,
+  type HttpTransport,
   JSON_TYPE,
   notFound,
   queryOf,
-  sendAnswer,
+  sendResponse,
   textOf,
 } from './fastify-door.ts';
-import { addWebPage, PAGE_ROUTES } from './fastify-web-page.ts';
-import { addPages } from './http-pages.ts';
+import { addWebUi, WEB_UI_ROUTES } from './fastify-web-page.ts';
+import { addStatusRoutes } from './http-pages.ts';
 import { asksForEvents, HttpEvents, SILENCE_MS, sendWhenReady, withinTime } from './http-streams.ts';
 import { readHttpCaller } from './read-caller.ts';
 
-interface HttpOptions extends DoorOptions {
+interface HttpOptions extends HttpServerOptions {
   readonly context: ApiContext;
   readonly version: string;
   /** The built web UI. Defaults to the one in this package. */
   readonly pageFolder?: string;
 }
 
-export function createHttpDoor(options: HttpOptions): HttpDoor {
+export function createHttpTransport(options: HttpOptions): HttpTransport {
   const { context } = options;
-  return createDoor({ ...options, tokens: context.access.tokens, openRoutes: OPEN_ROUTES }, context, (instance) => {
-    addOperations(instance, context);
-    addPages(instance, options);
-    addWebPage(instance, notFound, options.pageFolder);
-  });
+  return createBaseServer(
+    { ...options, tokens: context.access.tokens, openRoutes: OPEN_ROUTES },
+    context,
+    (instance) => {
+      addOperations(instance, context);
+      addStatusRoutes(instance, options);
+      addWebUi(instance, notFound, options.pageFolder);
+    },
+  );
 }
 
 const OPEN_ROUTES: ReadonlySet<string> = new Set([
   // The web UI's files contain no data, and the UI itself prompts for a token.
-  ...PAGE_ROUTES,
+  ...WEB_UI_ROUTES,
   // Webhooks authenticate with their own secret, even when called from a web page.
-  ...OPERATION_ROWS.flatMap(([, { http, isOpen }]) =>
+  ...OPERATION_ENTRIES.flatMap(([, { http, isOpen }]) =>
     isOpen === true ? http.map((route) => route.split(' ')[1] ?? '') : [],
   ),
 ]);
@@ -66,12 +70,12 @@ function addOperations(instance: FastifyInstance, context: ApiContext): void {
       handler: async (request, reply) => {
         // The router accepts an empty parameter, which is really the list route with a trailing slash.
         if (Object.values(request.params as object).includes('')) return notFound(request, reply);
-        const call = readHttpCall(operation, request);
+        const call = readHttpRequest(operation, request);
         const { query } = call;
-        const answering = perform(context, 'http', operation, call);
+        const answering = dispatchRequest(context, 'http', operation, call);
         // With an explicit timeout, the status must say whether the run finished, so it cannot be sent early.
-        const isPatient = operation.changes === 'runs' && (query['timeout'] ?? '') === '';
-        const answer = await (isPatient ? withinTime(context.clock, SILENCE_MS, answering) : answering);
+        const canSendHeadersEarly = operation.changes === 'runs' && (query['timeout'] ?? '') === '';
+        const answer = await (canSendHeadersEarly ? withinTime(context.clock, SILENCE_MS, answering) : answering);
         // Browsers reconnect to a finished event stream until they get a 204.
         if (answer?.status === 204) return reply.code(204).headers(answer.headers).send();
         if (answer?.events !== undefined) {
@@ -80,8 +84,8 @@ function addOperations(instance: FastifyInstance, context: ApiContext): void {
           return streams.send(request, reply.headers(answer.headers), { events, isEndless }, isText);
         }
         if (answer?.file !== undefined) return streams.sendFile(request, reply.headers(answer.headers), answer.file);
-        if (answer !== undefined) return sendAnswer(reply, answer, query);
-        const job = operation.name === 'exec' ? LINES_JOB.name : call.name;
+        if (answer !== undefined) return sendResponse(reply, answer, query);
+        const job = operation.name === 'exec' ? EXEC_JOB.name : call.name;
         reply.headers({ ...(job === '' ? {} : { Location: jobPath(job) }), 'Content-Type': JSON_TYPE });
         reply.headers(warningHeader(ignoredWarnings('http', operation, call)));
         return sendWhenReady(
@@ -94,7 +98,7 @@ function addOperations(instance: FastifyInstance, context: ApiContext): void {
   }
 }
 
-export function readHttpCall(operation: Pick<Operation, 'name' | 'isOpen'>, request: FastifyRequest): Call {
+export function readHttpRequest(operation: Pick<Operation, 'name' | 'isOpen'>, request: FastifyRequest): ApiRequest {
   // A route has at most one name parameter, and optionally an ID.
   const { id = '', ...named } = request.params as Readonly<Record<string, string>>;
   const { headers, rights } = request;

@@ -5,7 +5,7 @@
 import type { Server } from 'node:https';
 import { Socket } from 'node:net';
 import type { FastifyRequest } from 'fastify';
-import type { Answer } from '../call.ts';
+import type { ApiResponse } from '../call.ts';
 import { shorten } from '../json-text.ts';
 import { problem } from '../problem.ts';
 import { OPEN_PATHS } from './http-pages.ts';
@@ -17,7 +17,7 @@ export interface CertificatePair {
 }
 
 /** This node's certificate, which can be renewed while the server is running. */
-export interface DoorCertificate {
+export interface ServerCertificate {
   readonly pair: CertificatePair;
   /** Calls `use` with each renewed certificate. */
   onRenewed(use: (pair: CertificatePair) => void): void;
@@ -29,7 +29,7 @@ export const HANDSHAKE_MS = 10_000;
 const TLS_HANDSHAKE = 0x16;
 
 /** Returns a function that closes all connections, including those that have not sent a request. */
-export function speakHttps(server: Server, certificate: DoorCertificate): () => void {
+export function enableHttps(server: Server, certificate: ServerCertificate): () => void {
   // Open connections keep their old certificate.
   certificate.onRenewed((pair) => server.setSecureContext(pair));
   // Otherwise a plaintext error response would go to a client that expects TLS.
@@ -59,7 +59,7 @@ export function speakHttps(server: Server, certificate: DoorCertificate): () => 
 }
 
 /** Returns the response to a disallowed unencrypted request, or undefined. Browsers are redirected to HTTPS. */
-export function refusePlainHttp(request: FastifyRequest): Answer | undefined {
+export function refusePlainHttp(request: FastifyRequest): ApiResponse | undefined {
   const { socket, headers } = request.raw;
   // In-process requests have no socket.
   const isSafe = !(socket instanceof Socket) || 'encrypted' in socket;
@@ -67,7 +67,7 @@ export function refusePlainHttp(request: FastifyRequest): Answer | undefined {
   const there = `https://${headers.host ?? ''}`;
   const answer = problem('invalid', `this node speaks HTTPS: ask ${shorten(there, 200)}, not http://`);
   const isBrowser = request.method === 'GET' && headers.accept?.includes('text/html') === true;
-  const place = `${there}${request.url}`;
-  if (!isBrowser || !URL.canParse(place)) return answer;
-  return { ...answer, status: 307, headers: { ...answer.headers, Location: place } };
+  const location = `${there}${request.url}`;
+  if (!isBrowser || !URL.canParse(location)) return answer;
+  return { ...answer, status: 307, headers: { ...answer.headers, Location: location } };
 }

@@ -34,9 +34,9 @@ const HEADERS = {
 };
 
 /** These need no token: the UI prompts for one. */
-export const PAGE_ROUTES = ['/', '/ui', '/ui/*'] as const;
+export const WEB_UI_ROUTES = ['/', '/ui', '/ui/*'] as const;
 
-export function addWebPage(
+export function addWebUi(
   instance: FastifyInstance,
   notFound: (request: FastifyRequest, reply: FastifyReply) => FastifyReply,
   folder = FOLDER,
@@ -50,16 +50,16 @@ export function addWebPage(
     const index = files.get('index.html');
     // All other paths are client-side routes.
     if (index === undefined || path.startsWith('assets/')) return notFound(request, reply);
-    const html = index.bytes.toString().replace('<base href="./">', () => `<base href="${wayUp(request.url)}">`);
+    const html = index.bytes.toString().replace('<base href="./">', () => `<base href="${relativeRoot(request.url)}">`);
     return send(request, reply, { ...index, bytes: Buffer.from(html), zipped: null }, 'no-cache');
   };
-  for (const route of PAGE_ROUTES.slice(1)) instance.get(route, serve);
+  for (const route of WEB_UI_ROUTES.slice(1)) instance.get(route, serve);
   // A relative redirect works behind a proxy that adds a path prefix, and gives uptime checks a non-error status.
   instance.get('/', (_request, reply) => reply.redirect('ui/', 302));
 }
 
 /** The relative path from a UI URL to the UI's root. A proxy may have added an unknown prefix. */
-function wayUp(url: string): string {
+function relativeRoot(url: string): string {
   const depth = url.replace(/[?#].*$/s, '').split('/').length - 3;
   return depth < 0 ? 'ui/' : './'.concat('../'.repeat(depth));
 }

@@ -6,12 +6,12 @@
 import { rateLimited } from '../../base/rate-limited.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
 import type { Clock } from '../../base/time.ts';
-import type { Stranger } from '../access/identify.ts';
-import { identify, type Lock, type Rights } from '../access/identify.ts';
+import type { AuthFailure } from '../access/identify.ts';
+import { type AuthPolicy, authenticateCaller, type CallerPermissions } from '../access/identify.ts';
 import { shorten } from '../json-text.ts';
 
 interface GuardOptions {
-  readonly lock: Lock;
+  readonly lock: AuthPolicy;
   readonly clock: Clock;
   readonly log: Log;
   readonly metrics: Metrics;
@@ -25,8 +25,8 @@ export function createGuard({ lock, clock, metrics, ...options }: GuardOptions) 
   const log = rateLimited(options.log, clock, LINES_PER_MINUTE);
   // Initialise to 0 so that `increase()` sees the first denial.
   if (lock.openTo === null) metrics.count('carillon_http_unauthorized_total', {}, 0);
-  return async ({ authorization, peer }: Bearer): Promise<Rights | Stranger> => {
-    const found = await identify(lock, authorization, clock.now());
+  return async ({ authorization, peer }: Bearer): Promise<CallerPermissions | AuthFailure> => {
+    const found = await authenticateCaller(lock, authorization, clock.now());
     if ('role' in found) return found;
     metrics.count('carillon_http_unauthorized_total');
     log.warn('a request was refused', { peer: peer ?? 'unknown', reason: found.reason });
@@ -36,7 +36,7 @@ export function createGuard({ lock, clock, metrics, ...options }: GuardOptions) 
 
 const LINES_PER_MINUTE = 10;
 
-export interface PageHeaders {
+export interface OriginHeaders {
   readonly host: string | undefined;
   readonly origin: string | undefined;
   /** The host that the browser requested, as reported by a proxy. */
@@ -45,7 +45,7 @@ export interface PageHeaders {
   readonly site?: string | undefined;
 }
 
-export function pageHeaders(headers: Readonly<Record<string, string | string[] | undefined>>): PageHeaders {
+export function originHeaders(headers: Readonly<Record<string, string | string[] | undefined>>): OriginHeaders {
   const header = (name: string): string | undefined => headers[name]?.toString();
   const list = header('x-forwarded-host') ?? '';
   // With several proxies, the first entry is the one that the browser reached.
@@ -61,7 +61,10 @@ export function pageHeaders(headers: Readonly<Record<string, string | string[] |
  * Proxy headers can be trusted here: a foreign page could add them only if this node allowed it through CORS, and no
  * page can set `Sec-Fetch-Site`.
  */
-export function foreignPage({ host, origin, proxied, site }: PageHeaders, isLoopback: boolean): string | undefined {
+export function crossOriginReason(
+  { host, origin, proxied, site }: OriginHeaders,
+  isLoopback: boolean,
+): string | undefined {
   if (isLoopback && host !== undefined && !isLoopbackHost(nameOf(host))) {
     const open = 'without --api-token-file this node answers to localhost and 127.0.0.1 only';
     return `the Host header refers to another machine, ${shorten(host, 100)}: ${open}. ${BEHIND_NAMED_PROXY}`;

@@ -23,7 +23,7 @@ export interface ProbeContext {
 /** For supervisors and load balancers, which have no token. */
 export const OPEN_PATHS: ReadonlySet<string> = new Set(['/livez', '/readyz']);
 
-export function addPages(
+export function addStatusRoutes(
   instance: FastifyInstance,
   options: { readonly context: ApiContext; readonly nodeName: string; readonly version: string },
 ): void {

@@ -7,7 +7,7 @@
 import { PassThrough, Readable } from 'node:stream';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Clock, Timer } from '../../base/time.ts';
-import type { Answer, AnswerEvent, ApiContext, Query } from '../call.ts';
+import type { ApiContext, ApiResponse, Query, StreamEvent } from '../call.ts';
 import { EVENTS_TYPE } from '../http-names.ts';
 import { writeJson } from '../json-text.ts';
 import { gapText, OutputLines } from '../output-text.ts';
@@ -16,7 +16,7 @@ const TEXT_TYPE = 'text/plain; charset=utf-8';
 /** How long an event stream's client may stop reading. It costs only its buffer. */
 export const EVENTS_STALL_MS = 15 * 60_000;
 /** Buffer per stream, in addition to the kernel's socket buffer. */
-const WAITING_BYTES = 16 * 1024;
+const BUFFER_BYTES = 16 * 1024;
 
 /**
  * Some proxies keep reading upstream after their client has left. So if half the stream slots are in use, endless
@@ -35,11 +35,11 @@ export class HttpEvents {
   send(
     request: FastifyRequest,
     reply: FastifyReply,
-    { events, isEndless = false }: Pick<Answer, 'isEndless'> & { readonly events: AsyncGenerator<AnswerEvent> },
+    { events, isEndless = false }: Pick<ApiResponse, 'isEndless'> & { readonly events: AsyncGenerator<StreamEvent> },
     isText: boolean,
   ): FastifyReply {
     // The stream applies backpressure, and closes the generator when the client disconnects.
-    const options = { objectMode: false, highWaterMark: WAITING_BYTES };
+    const options = { objectMode: false, highWaterMark: BUFFER_BYTES };
     const lines = isText ? plainText(events) : eventLines(events);
     // A HEAD request would never consume the events, which can last for hours.
     const stream = Readable.from(request.method === 'HEAD' ? [] : lines, options);
@@ -79,11 +79,11 @@ export function asksForEvents(request: FastifyRequest, query: Query): boolean {
   return query['follow'] === 'true' || (request.headers.accept ?? '').includes(EVENTS_TYPE);
 }
 
-async function* eventLines(events: AsyncGenerator<AnswerEvent>): AsyncGenerator<string> {
-  for await (const told of events) {
-    if (told === null) yield ':\n\n';
+async function* eventLines(events: AsyncGenerator<StreamEvent>): AsyncGenerator<string> {
+  for await (const item of events) {
+    if (item === null) yield ':\n\n';
     else
-      yield `${told.id === '' ? '' : `id: ${told.id}\n`}event: ${told.event.type}\ndata: ${writeJson(told.event)}\n\n`;
+      yield `${item.id === '' ? '' : `id: ${item.id}\n`}event: ${item.event.type}\ndata: ${writeJson(item.event)}\n\n`;
   }
 }
 
@@ -102,11 +102,11 @@ export function withinTime<Value>(clock: Clock, timeMs: number, value: Promise<V
 export function sendWhenReady(clock: Clock, reply: FastifyReply, text: Promise<string>): FastifyReply {
   const body = new PassThrough();
   let timer: Timer | undefined;
-  const sendBlank = (): void => {
+  const sendSpace = (): void => {
     body.write(' ');
-    timer = clock.after(SILENCE_MS, sendBlank);
+    timer = clock.after(SILENCE_MS, sendSpace);
   };
-  sendBlank();
+  sendSpace();
   // Also fires when the client disconnects.
   body.once('close', () => timer?.cancel());
   void text.then((last) => body.end(last));
@@ -115,10 +115,10 @@ export function sendWhenReady(clock: Clock, reply: FastifyReply, text: Promise<s
 }
 
 /** Renders log events as plain text, marking any gaps. */
-export async function* plainText(events: AsyncGenerator<AnswerEvent>): AsyncGenerator<string> {
+export async function* plainText(events: AsyncGenerator<StreamEvent>): AsyncGenerator<string> {
   let lines = new OutputLines(false);
-  for await (const told of events) {
-    const event = told?.event;
+  for await (const item of events) {
+    const event = item?.event;
     if (event?.type === 'run') lines = new OutputLines(event.run.targets > 1);
     if (event?.type === 'output') yield lines.take(event);
     if (event?.type === 'gap') yield lines.take({ ...event, text: `carillon: ${gapText(event)}\n` });

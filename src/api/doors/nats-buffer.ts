@@ -8,10 +8,10 @@
 import { CodedError, type ErrorCode, messageOf, noSuch } from '../../base/errors.ts';
 import { pauseOn } from '../../base/time.ts';
 import type { Job } from '../../jobs/job.ts';
-import { RUN_CHANGE_BYTES_MAX } from '../../jobs/run.ts';
+import { RUN_OVERRIDES_BYTES_MAX } from '../../jobs/run.ts';
 import { overlapMessage } from '../../scheduler/state/apply-run-job.ts';
 import { COMMAND_ITEMS_MAX } from '../../scheduler/state/command.ts';
-import type { Answer, ApiContext } from '../call.ts';
+import type { ApiContext, ApiResponse } from '../call.ts';
 import { problem, problemOf } from '../problem.ts';
 import { acceptedEvent, type EventOutcome, type JobEvent, startByEvents } from '../start-by-event.ts';
 import { type DropReason, Drops } from './nats-drops.ts';
@@ -53,7 +53,7 @@ interface Buffered {
 
 export class MessageBuffer {
   readonly #context: ApiContext;
-  readonly #respond: (reply: string, answer: Answer) => void;
+  readonly #respond: (reply: string, answer: ApiResponse) => void;
   readonly #limits: BufferLimits;
   readonly #drops: Drops;
   /** By job name. A batch stays at the front of its queue while it is in flight. */
@@ -63,7 +63,7 @@ export class MessageBuffer {
   #isClosed = false;
   #onEmpty: (() => void) | undefined;
 
-  constructor(context: ApiContext, respond: (reply: string, answer: Answer) => void, limits = LIMITS) {
+  constructor(context: ApiContext, respond: (reply: string, answer: ApiResponse) => void, limits = LIMITS) {
     this.#context = context;
     this.#respond = respond;
     this.#limits = limits;
@@ -179,13 +179,13 @@ export class MessageBuffer {
     this.#bytes -= bytesOf(message);
   }
 
-  #drop(job: string, message: JobMessage, reason: DropReason, answer: Answer): void {
+  #drop(job: string, message: JobMessage, reason: DropReason, answer: ApiResponse): void {
     const { detail } = answer.body as { readonly detail: string };
     this.#drops.add({ job, reason, subject: message.subject, error: detail });
     this.#reply(message, answer);
   }
 
-  #reply({ reply }: JobMessage, answer: Answer): void {
+  #reply({ reply }: JobMessage, answer: ApiResponse): void {
     if (reply !== '') this.#respond(reply, answer);
   }
 
@@ -210,7 +210,7 @@ function isTransient(error: unknown): error is CodedError {
 
 function reasonOf(error: unknown, job: Job | undefined, { body }: JobMessage): DropReason {
   const code = error instanceof CodedError ? error.code : 'internal';
-  if (code === 'too-large' || (code === 'invalid' && body.byteLength > RUN_CHANGE_BYTES_MAX)) return 'too-large';
+  if (code === 'too-large' || (code === 'invalid' && body.byteLength > RUN_OVERRIDES_BYTES_MAX)) return 'too-large';
   if (code === 'invalid') return 'invalid';
   if (code === 'not-found' && job?.disabled === true) return 'disabled';
   return job !== undefined && messageOf(error) === overlapMessage(job) ? 'overlap' : 'refused';

@@ -3,7 +3,7 @@ import type { ServiceMsg } from '@nats-io/services';
 import { headers as createHeaders, Match, type NatsConnection } from 'nats';
 import { CodedError, messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/telemetry.ts';
-import type { Answer, ApiContext, Call, Operation } from '../call.ts';
+import type { ApiContext, ApiRequest, ApiResponse, Operation } from '../call.ts';
 import { CALLER_HEADER } from '../http-names.ts';
 import { parseJson, shorten, writeJson } from '../json-text.ts';
 import { problem, problemOf } from '../problem.ts';
@@ -11,27 +11,27 @@ import { UNTIL_HEADER } from '../until.ts';
 import { limitHeader } from './header-limit.ts';
 import { NatsEvents } from './nats-events.ts';
 import { readNatsCaller } from './read-caller.ts';
-import { type FittingAnswer, fitAnswer } from './shorten-answer.ts';
+import { type SerializedResponse, truncateResponse } from './shorten-answer.ts';
 
 /** Maximum concurrent requests. Requests that wait for a run have their own, lower limit. */
-const CALLS_MAX = 20_000;
+const IN_FLIGHT_MAX = 20_000;
 /** Space reserved for headers in a response message. */
 const HEADERS_BYTES = 4_096;
 
-export type DoorContext = Pick<ApiContext, 'clock' | 'log' | 'metrics' | 'operations'>;
-export type Perform = (operation: Operation, call: Call) => Promise<Answer>;
+export type TransportContext = Pick<ApiContext, 'clock' | 'log' | 'metrics' | 'operations'>;
+export type Dispatch = (operation: Operation, request: ApiRequest) => Promise<ApiResponse>;
 
-export class NatsCalls {
-  readonly #context: DoorContext;
-  readonly #answer: Perform;
+export class NatsRequests {
+  readonly #context: TransportContext;
+  readonly #answer: Dispatch;
   /** Rate-limited, for problems that can affect many requests at once. */
   readonly #log: Log;
   readonly #connection: () => NatsConnection | undefined;
   readonly #events: NatsEvents;
-  #openCalls = 0;
+  #inFlight = 0;
   #idle: (() => void) | undefined;
 
-  constructor(context: DoorContext, perform: Perform, log: Log, connection: () => NatsConnection | undefined) {
+  constructor(context: TransportContext, perform: Dispatch, log: Log, connection: () => NatsConnection | undefined) {
     this.#context = context;
     this.#events = new NatsEvents(context.clock);
     this.#answer = perform;
@@ -40,10 +40,10 @@ export class NatsCalls {
   }
 
   /** Requests are handled concurrently, so a long run blocks no other. Returns the response that was sent. */
-  async answer(operation: Operation, message: ServiceMsg): Promise<Answer> {
-    if (this.#openCalls >= CALLS_MAX)
-      return this.#refuse(message, problem('overloaded', `${CALLS_MAX} requests are already in flight`));
-    this.#openCalls += 1;
+  async answer(operation: Operation, message: ServiceMsg): Promise<ApiResponse> {
+    if (this.#inFlight >= IN_FLIGHT_MAX)
+      return this.#refuse(message, problem('overloaded', `${IN_FLIGHT_MAX} requests are already in flight`));
+    this.#inFlight += 1;
     try {
       const answer = await this.#perform(operation, message);
       const connection = this.#connection();
@@ -53,14 +53,14 @@ export class NatsCalls {
         return answer;
       }
       const bytesMax = (connection.info?.max_payload ?? 1024 * 1024) - HEADERS_BYTES;
-      const fitting = fitAnswer(operation, answer, bytesMax);
+      const fitting = truncateResponse(operation, answer, bytesMax);
       this.#write(message, fitting);
       return fitting.answer;
     } catch (error) {
-      return this.#refuse(message, this.#fault('a response could not be written', message, error));
+      return this.#refuse(message, this.#errorResponse('a response could not be written', message, error));
     } finally {
-      this.#openCalls -= 1;
-      if (this.#openCalls === 0) this.#idle?.();
+      this.#inFlight -= 1;
+      if (this.#inFlight === 0) this.#idle?.();
     }
   }
 
@@ -69,7 +69,7 @@ export class NatsCalls {
     for (const message of this.#events.close()) {
       this.#refuse(message, problem('stopped', 'this server is shutting down: send the request again to resume'));
     }
-    if (this.#openCalls === 0) return Promise.resolve();
+    if (this.#inFlight === 0) return Promise.resolve();
     return new Promise((resolve) => {
       const timer = this.#context.clock.after(graceMs, resolve);
       this.#idle = () => {
@@ -79,16 +79,16 @@ export class NatsCalls {
     });
   }
 
-  async #perform(operation: Operation, message: ServiceMsg): Promise<Answer> {
+  async #perform(operation: Operation, message: ServiceMsg): Promise<ApiResponse> {
     try {
-      return await this.#answer(operation, readCall(operation, message));
+      return await this.#answer(operation, readNatsRequest(operation, message));
     } catch (error) {
-      return this.#fault('a request could not be read', message, error);
+      return this.#errorResponse('a request could not be read', message, error);
     }
   }
 
   /** Always try to respond, or the client waits for its full timeout. */
-  #refuse(message: ServiceMsg, answer: Answer): Answer {
+  #refuse(message: ServiceMsg, answer: ApiResponse): ApiResponse {
     try {
       this.#write(message, { answer, text: writeJson(answer.body) });
     } catch (lost) {
@@ -97,11 +97,11 @@ export class NatsCalls {
     return answer;
   }
 
-  #fault(what: string, { subject }: ServiceMsg, error: unknown): Answer {
+  #errorResponse(what: string, { subject }: ServiceMsg, error: unknown): ApiResponse {
     return problemOf(error, this.#context.log, what, { subject });
   }
 
-  #write(message: ServiceMsg, { answer, text }: FittingAnswer): void {
+  #write(message: ServiceMsg, { answer, text }: SerializedResponse): void {
     if (this.#connection()?.isClosed() !== false) return;
     const headers = createHeaders();
     for (const [name, value] of Object.entries(answer.headers)) headers.set(name, limitHeader(value));
@@ -114,12 +114,12 @@ export class NatsCalls {
 }
 
 /** The detail of a problem, for the header `Nats-Service-Error`. */
-export function errorLineOf({ body }: Answer): string {
+export function errorLineOf({ body }: ApiResponse): string {
   return shorten((body as { readonly detail: string }).detail.replace(/[\r\n]+/g, ' '), 500);
 }
 
 /** For operations with a `body`, the message is that body. Otherwise it is an object with the name, ID and query. */
-function readCall(operation: Operation, { headers, data: body }: ServiceMsg): Call {
+function readNatsRequest(operation: Operation, { headers, data: body }: ServiceMsg): ApiRequest {
   const header = (name: string): string | undefined => headers?.get(name, Match.IgnoreCase) || undefined;
   const bare = {
     // Match case-sensitively: NATS writes exactly this spelling, and a client could send others.

@@ -11,27 +11,27 @@ import type { ServiceMsg } from '@nats-io/services';
 import { headers as createHeaders, createInbox, type NatsConnection, nuid } from 'nats';
 import { CodedError } from '../../base/errors.ts';
 import type { Clock } from '../../base/time.ts';
-import type { Answer, AnswerEvent } from '../call.ts';
+import type { ApiResponse, StreamEvent } from '../call.ts';
 import { writeJson } from '../json-text.ts';
 import { limitHeader } from './header-limit.ts';
 
 export const EVENT_HEADER = 'Carillon-Event';
 /** The NATS "no responders" status. */
-export const NOBODY = 503;
+export const NO_RESPONDERS = 503;
 
 /** The default `max_payload` of NATS. */
 const PAYLOAD_BYTES = 1024 * 1024;
 /** Space reserved for an event's headers, whose ID holds up to 100 offsets. */
 const HEADERS_BYTES = 4 * 1024;
 /** Heartbeat, which keeps clients from timing out. */
-const STILL_HERE = '{"type":"waiting"}';
+const HEARTBEAT = '{"type":"waiting"}';
 /** Lifetime of an endless stream if a client disconnect cannot be detected. */
-export const UNSURE_MS = 60_000;
+export const UNMONITORED_STREAM_MS = 60_000;
 
-const BESIDE = '.beside';
-const HERE = '.here';
+const PROBE_SUFFIX = '.beside';
+const EVENT_SUFFIX = '.here';
 
-type Told = Pick<Answer, 'isEndless' | 'headers'> & { readonly events: AsyncGenerator<AnswerEvent> };
+type StreamResponse = Pick<ApiResponse, 'isEndless' | 'headers'> & { readonly events: AsyncGenerator<StreamEvent> };
 
 export class NatsEvents {
   readonly #clock: Clock;
@@ -42,50 +42,50 @@ export class NatsEvents {
   }
 
   /** Rejects if the event stream fails. */
-  async send(connection: NatsConnection, request: ServiceMsg, answer: Told): Promise<void> {
+  async send(connection: NatsConnection, request: ServiceMsg, answer: StreamResponse): Promise<void> {
     const { events, isEndless = false } = answer;
     const { reply } = request;
     if (reply === undefined || reply === '') return;
-    let isHeard = true;
+    let hasSubscriber = true;
     const end = (): void => void events.return(undefined).catch(() => {});
     const stop = (): void => {
-      isHeard = false;
+      hasSubscriber = false;
       end();
     };
     this.#open.set(request, stop);
-    const unsure = isEndless ? this.#clock.after(UNSURE_MS, end) : undefined;
+    const expiry = isEndless ? this.#clock.after(UNMONITORED_STREAM_MS, end) : undefined;
     const inbox = createInbox();
     const answers = connection.subscribe(`${inbox}.*`, {
       callback: (error, message) => {
-        if (error === null && message.headers?.code !== NOBODY) return;
+        if (error === null && message.headers?.code !== NO_RESPONDERS) return;
         // No wildcard subscription, so a disconnect will be detected.
-        if (error === null && message.subject.endsWith(BESIDE)) unsure?.cancel();
+        if (error === null && message.subject.endsWith(PROBE_SUFFIX)) expiry?.cancel();
         else stop();
       },
     });
-    if (isEndless) connection.publish(reply.replace(/[^.]*$/, nuid.next()), '', { reply: inbox + BESIDE });
+    if (isEndless) connection.publish(reply.replace(/[^.]*$/, nuid.next()), '', { reply: inbox + PROBE_SUFFIX });
     // As over HTTP, the response headers come once, at the start.
     const unsent = Object.entries(answer.headers);
     try {
-      for await (const told of events) {
-        if (!isHeard) break;
+      for await (const item of events) {
+        if (!hasSubscriber) break;
         const headers = createHeaders();
         for (const [name, value] of unsent.splice(0)) headers.set(name, limitHeader(value));
-        if (told !== null && told.id !== '') headers.set(EVENT_HEADER, told.id);
-        const text = told === null ? STILL_HERE : writeJson(told.event);
+        if (item !== null && item.id !== '') headers.set(EVENT_HEADER, item.id);
+        const text = item === null ? HEARTBEAT : writeJson(item.event);
         const bytesMax = connection.info?.max_payload ?? PAYLOAD_BYTES;
         // The id is a cursor that grows with the number of attempts, and cannot be truncated.
-        if (Buffer.byteLength(text) + (told?.id.length ?? 0) + HEADERS_BYTES > bytesMax) {
+        if (Buffer.byteLength(text) + (item?.id.length ?? 0) + HEADERS_BYTES > bytesMax) {
           const detail = `an event exceeds the NATS message limit of ${bytesMax} bytes: raise max_payload, or use HTTP`;
           throw new CodedError('too-large', detail);
         }
-        connection.publish(reply, text, { reply: inbox + HERE, headers });
+        connection.publish(reply, text, { reply: inbox + EVENT_SUFFIX, headers });
         // Wait until NATS has the message, so that nothing accumulates here.
         await connection.flush();
       }
-      if (isHeard) connection.publish(reply, '');
+      if (hasSubscriber) connection.publish(reply, '');
     } finally {
-      unsure?.cancel();
+      expiry?.cancel();
       this.#open.delete(request);
       answers.unsubscribe();
     }

@@ -11,9 +11,9 @@ import type { HealthView } from '../backend/backend.ts';
 export const JOIN_ANYWAY_MS = 5_000;
 
 /** These checks recover on their own while requests are served. Any other failure keeps the server out. */
-const STAYS: ReadonlySet<string> = new Set(['leader', 'session']);
+const TOLERATED_CHECKS: ReadonlySet<string> = new Set(['leader', 'session']);
 
-export class NatsGroup {
+export class QueueGroupMembership {
   readonly #startedMs: number;
   #mayJoin = false;
 
@@ -25,6 +25,6 @@ export class NatsGroup {
   belongs(checks: HealthView['checks'], nowMs: number): boolean {
     const failed = checks.filter(({ isOk }) => !isOk);
     if (failed.length === 0 || nowMs - this.#startedMs >= JOIN_ANYWAY_MS) this.#mayJoin = true;
-    return this.#mayJoin && failed.every(({ name }) => STAYS.has(name));
+    return this.#mayJoin && failed.every(({ name }) => TOLERATED_CHECKS.has(name));
   }
 }

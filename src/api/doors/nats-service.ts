@@ -11,25 +11,25 @@ import { rateLimited } from '../../base/rate-limited.ts';
 import type { Log } from '../../base/telemetry.ts';
 import type { Timer } from '../../base/time.ts';
 import { dialNats } from '../../cluster/nats-dial.ts';
-import type { NatsDoor } from '../../cluster/nats-door.ts';
+import type { NatsEndpoint } from '../../cluster/nats-door.ts';
 import { BusyServers } from '../../cluster/redial.ts';
 import type { ApiContext, Operation } from '../call.ts';
-import { perform } from '../operations.ts';
+import { dispatchRequest } from '../operations.ts';
 import { notReadyYet } from '../problem.ts';
-import { type DoorContext, NatsCalls, type Perform } from './nats-calls.ts';
+import { type Dispatch, NatsRequests, type TransportContext } from './nats-calls.ts';
 import { EndpointStats } from './nats-stats.ts';
 import { JobSubjects } from './nats-subjects.ts';
 
-interface NatsServiceOptions extends DoorOptions {
+interface NatsServiceOptions extends TransportOptions {
   readonly context: ApiContext;
 }
 
-interface DoorOptions {
-  readonly context: DoorContext;
+interface TransportOptions {
+  readonly context: TransportContext;
   readonly cluster: string;
   readonly nodeName: string;
   readonly version: string;
-  readonly door: NatsDoor;
+  readonly door: NatsEndpoint;
 }
 
 export interface NatsService {
@@ -44,12 +44,12 @@ export interface NatsService {
 export function startNatsService(options: NatsServiceOptions): NatsService {
   const { context, cluster } = options;
   const subjects = new JobSubjects(context, queueOf(cluster));
-  return new Door(options, (operation, call) => perform(context, 'nats', operation, call), subjects);
+  return new NatsApiService(options, (operation, call) => dispatchRequest(context, 'nats', operation, call), subjects);
 }
 
 /** For a server that has no cluster yet: answers every request with what the server is waiting for. */
-export function startWaitingNatsService(options: DoorOptions & { readonly reason: () => string }): NatsService {
-  return new Door(options, async () => notReadyYet(options.reason()));
+export function startWaitingNatsService(options: TransportOptions & { readonly reason: () => string }): NatsService {
+  return new NatsApiService(options, async () => notReadyYet(options.reason()));
 }
 
 const RETRY_MS = 1_000;
@@ -60,15 +60,15 @@ const LINES_PER_MINUTE = 6;
 const LEAVE_MS = 500;
 
 /** The service's own subjects, which no job can subscribe to. */
-const OF_SERVICE = /^(carillon\.|\$)/;
+const SERVICE_SUBJECT = /^(carillon\.|\$)/;
 
 type Service = Awaited<ReturnType<Svcm['add']>>;
 
-class Door implements NatsService {
+class NatsApiService implements NatsService {
   readonly connected: Promise<void>;
-  readonly #options: DoorOptions;
+  readonly #options: TransportOptions;
   readonly #log: Log;
-  readonly #calls: NatsCalls;
+  readonly #requests: NatsRequests;
   readonly #subjects: JobSubjects | null;
   #resolveConnected: () => void = () => {};
   #connection: NatsConnection | undefined;
@@ -84,11 +84,11 @@ class Door implements NatsService {
   #changes: Promise<void> = Promise.resolve();
 
   /** `subjects` is null if this server cannot start jobs. */
-  constructor(options: DoorOptions, answer: Perform, subjects: JobSubjects | null = null) {
+  constructor(options: TransportOptions, answer: Dispatch, subjects: JobSubjects | null = null) {
     this.#options = options;
     this.#subjects = subjects;
     this.#log = rateLimited(options.context.log, options.context.clock, LINES_PER_MINUTE);
-    this.#calls = new NatsCalls(options.context, answer, this.#log, () => this.#connection);
+    this.#requests = new NatsRequests(options.context, answer, this.#log, () => this.#connection);
     this.connected = new Promise((resolve) => {
       this.#resolveConnected = resolve;
     });
@@ -126,7 +126,7 @@ class Door implements NatsService {
 
   async #leave(graceMs: number): Promise<void> {
     await this.#changes;
-    await this.#calls.untilIdle(graceMs);
+    await this.#requests.untilIdle(graceMs);
     // Flush responses before closing. If the connection is already gone, they cannot be delivered anyway.
     await this.#connection?.flush().catch(() => {});
   }
@@ -175,7 +175,7 @@ class Door implements NatsService {
         // this if the error omits the queue name, as NATS 2.9 does on reload.
         if (error instanceof PermissionViolationError && error.operation === 'subscription') {
           // Subscriptions to job subjects report their own errors.
-          if (OF_SERVICE.test(error.subject)) void this.#service?.stop(error);
+          if (SERVICE_SUBJECT.test(error.subject)) void this.#service?.stop(error);
           return;
         }
         return this.#log.warn('NATS reports an error', { error: error.message });
@@ -207,7 +207,12 @@ class Door implements NatsService {
     const { cluster, version } = this.#options;
     const queue = queueOf(cluster);
     const description = `Carillon's API, cluster ${cluster}`;
-    const service = await new Svcm(unending(connection)).add({ name: 'carillon', version, description, queue });
+    const service = await new Svcm(withoutClosedPromise(connection)).add({
+      name: 'carillon',
+      version,
+      description,
+      queue,
+    });
     const stats = new EndpointStats();
     stats.serve(service);
     for (const operation of this.#options.context.operations) {
@@ -232,9 +237,9 @@ class Door implements NatsService {
 
   async #answer(operation: Operation, message: ServiceMsg, stats: EndpointStats): Promise<void> {
     const { clock } = this.#options.context;
-    const beganMs = clock.monotonic();
-    const answer = await this.#calls.answer(operation, message);
-    stats.add(endpointOf(operation.nats ?? ''), answer, clock.monotonic() - beganMs);
+    const startedMs = clock.monotonic();
+    const answer = await this.#requests.answer(operation, message);
+    stats.add(endpointOf(operation.nats ?? ''), answer, clock.monotonic() - startedMs);
   }
 
   /** Restarts a service that stopped unexpectedly. If its connection closed, the next connection restarts it. */
@@ -268,6 +273,6 @@ function endpointOf(subject: string): string {
  * Hides `closed()` from the library, whose wait on it would keep every stopped service in memory until the connection
  * closes. The service still notices a close through its subscriptions.
  */
-function unending(connection: NatsConnection): NatsConnection {
+function withoutClosedPromise(connection: NatsConnection): NatsConnection {
   return Object.create(connection, { closed: { value: () => new Promise(() => {}) } });
 }

@@ -3,7 +3,7 @@
  * ours respond later, so errors and durations are tracked here.
  */
 import type { Service, ServiceStats } from '@nats-io/services';
-import type { Answer } from '../call.ts';
+import type { ApiResponse } from '../call.ts';
 
 interface Sum {
   errors: number;
@@ -16,7 +16,7 @@ export class EndpointStats {
   readonly #sums = new Map<string, Sum>();
 
   /** A problem response counts as an error. */
-  add(endpoint: string, { isProblem = false, status, body }: Answer, tookMs: number): void {
+  add(endpoint: string, { isProblem = false, status, body }: ApiResponse, tookMs: number): void {
     const sum = this.#sums.get(endpoint) ?? { errors: 0, lastError: undefined, answers: 0, tookMs: 0 };
     this.#sums.set(endpoint, sum);
     sum.answers += 1;

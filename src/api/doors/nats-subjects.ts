@@ -7,7 +7,7 @@ import { messageOf } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { rateLimited } from '../../base/rate-limited.ts';
 import type { Log } from '../../base/telemetry.ts';
-import type { Answer, ApiContext } from '../call.ts';
+import type { ApiContext, ApiResponse } from '../call.ts';
 import { shorten, writeJson } from '../json-text.ts';
 import { limitHeader } from './header-limit.ts';
 import { type JobMessage, MessageBuffer } from './nats-buffer.ts';
@@ -146,7 +146,7 @@ export class JobSubjects {
   }
 
   /** Errors have the same headers as those of the API. */
-  #respond(reply: string, answer: Answer): void {
+  #respond(reply: string, answer: ApiResponse): void {
     const headers = createHeaders();
     try {
       for (const [name, value] of Object.entries(answer.headers)) headers.set(name, limitHeader(value));

@@ -3,14 +3,14 @@
  * least important parts are dropped with a warning: first outputs, then results, job fields and list items. Pageable
  * lists are never cut; the client must request a smaller page.
  */
-import { type Answer, warningHeader } from '../call.ts';
+import { type ApiResponse, warningHeader } from '../call.ts';
 import { type JsonOut, writeJson } from '../json-text.ts';
 import { problem } from '../problem.ts';
-import type { OperationRow } from '../rows/row.ts';
+import type { OperationDefinition } from '../rows/row.ts';
 
 type Fields = Readonly<Record<string, JsonOut | undefined>>;
 
-interface Cut {
+interface Truncation {
   readonly warning: string;
   /** Shrinks the relevant parts of a body to about `bytes`. */
   readonly apply: (body: JsonOut, bytes: number) => JsonOut;
@@ -19,18 +19,22 @@ interface Cut {
 }
 
 /** JSON escaping can expand a character to six bytes. */
-const OUTPUTS: Cut = { warning: 'outputs are truncated', apply: cutOutputs, shares: [1, 0.5, 0.15, 0] };
-const RESULTS: Cut = { warning: 'function results are omitted', apply: leaveOutResults, shares: [0] };
-const JOBS: Cut = { warning: 'some job fields are omitted', apply: cutJobs, shares: [0] };
-const LISTS: Cut = { warning: 'lists are truncated', apply: cutLists, shares: [0.9, 0.5, 0] };
+const OUTPUTS: Truncation = { warning: 'outputs are truncated', apply: cutOutputs, shares: [1, 0.5, 0.15, 0] };
+const RESULTS: Truncation = { warning: 'function results are omitted', apply: leaveOutResults, shares: [0] };
+const JOBS: Truncation = { warning: 'some job fields are omitted', apply: cutJobs, shares: [0] };
+const LISTS: Truncation = { warning: 'lists are truncated', apply: cutLists, shares: [0.9, 0.5, 0] };
 
-export interface FittingAnswer {
-  readonly answer: Answer;
+export interface SerializedResponse {
+  readonly answer: ApiResponse;
   readonly text: string;
 }
 
 /** Returns a `too-large` problem if the response cannot be made to fit. */
-export function fitAnswer(operation: OperationRow, answer: Answer, bytesMax: number): FittingAnswer {
+export function truncateResponse(
+  operation: OperationDefinition,
+  answer: ApiResponse,
+  bytesMax: number,
+): SerializedResponse {
   const fits = (text: string): boolean => Buffer.byteLength(text) <= bytesMax;
   let { body } = answer;
   let text = writeJson(body);
@@ -59,25 +63,25 @@ export function fitAnswer(operation: OperationRow, answer: Answer, bytesMax: num
 }
 
 /** Whether the client can page through the response. A write cannot be repeated for that. */
-function hasPages({ isRead, query = {} }: OperationRow): boolean {
+function hasPages({ isRead, query = {} }: OperationDefinition): boolean {
   return isRead === true && (Object.hasOwn(query, '_end') || Object.hasOwn(query, 'limit'));
 }
 
-function cutsOf(operation: OperationRow): readonly Cut[] {
+function cutsOf(operation: OperationDefinition): readonly Truncation[] {
   if (hasPages(operation)) return [OUTPUTS];
   // A job that was read may be put back, so it must be complete or absent.
   return operation.isRead === true ? [OUTPUTS, LISTS] : [OUTPUTS, RESULTS, JOBS, LISTS];
 }
 
 /** Response fields that contain executions. Other fields may hold user data. */
-const HOLDERS = ['run', 'executions', 'running'] as const;
+const EXECUTION_FIELDS = ['run', 'executions', 'running'] as const;
 
 function eachExecution(value: JsonOut | undefined, change: (execution: Fields) => Fields): JsonOut | undefined {
   if (Array.isArray(value)) return value.map((item: JsonOut) => eachExecution(item, change) ?? null);
   if (!isFields(value)) return value;
   if (value['job_name'] !== undefined) return change(value);
   const changed: Record<string, JsonOut | undefined> = { ...value };
-  for (const key of HOLDERS) if (Object.hasOwn(value, key)) changed[key] = eachExecution(value[key], change);
+  for (const key of EXECUTION_FIELDS) if (Object.hasOwn(value, key)) changed[key] = eachExecution(value[key], change);
   return changed;
 }
 
@@ -103,7 +107,7 @@ function leaveOutResults(body: JsonOut): JsonOut {
 }
 
 /** The essential job fields. Without an executor, a truncated job is rejected if it is put back by mistake. */
-const KEPT_OF_JOBS = [
+const ESSENTIAL_JOB_FIELDS = [
   ...['id', 'name', 'schedule', 'timezone', 'parent_job', 'disabled', 'ephemeral', 'status', 'next', 'paused'],
   ...['uid', 'modified_index', 'run', 'warnings'],
 ];
@@ -115,7 +119,7 @@ function cutJobs(body: JsonOut): JsonOut {
   // `detail` already describes the first error.
   if (isFields(body['problem'])) return { ...body, problem: { ...body['problem'], errors: undefined } };
   if (body['executor_config'] === undefined) return body;
-  return Object.fromEntries(KEPT_OF_JOBS.map((key) => [key, body[key]]));
+  return Object.fromEntries(ESSENTIAL_JOB_FIELDS.map((key) => [key, body[key]]));
 }
 
 function cutLists(body: JsonOut, bytes: number): JsonOut {
@@ -129,7 +133,7 @@ function cutLists(body: JsonOut, bytes: number): JsonOut {
   }
   if (!isFields(body)) return body;
   const changed: Record<string, JsonOut | undefined> = { ...body };
-  for (const key of HOLDERS) if (body[key] !== undefined) changed[key] = cutLists(body[key], bytes);
+  for (const key of EXECUTION_FIELDS) if (body[key] !== undefined) changed[key] = cutLists(body[key], bytes);
   return changed;
 }
 

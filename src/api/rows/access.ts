@@ -4,7 +4,7 @@ import { listOf } from '../../base/shape.ts';
 import { ROLES, type Role } from '../../jobs/role.ts';
 import { oneOf, plain } from '../query-kinds.ts';
 import { NEW_TOKEN, TOKEN, WHOAMI } from './access-answers.ts';
-import { type MapParam, type OperationRow, param } from './row.ts';
+import { type MapParam, type OperationDefinition, param } from './row.ts';
 
 const TAGS: MapParam = { isMap: true, meaning: 'node tags that jobs and nodes in scope must have' };
 
@@ -61,4 +61,4 @@ export const ACCESS_OPERATIONS = {
     changes: 'cluster',
     level: 8,
   },
-} as const satisfies Record<string, OperationRow>;
+} as const satisfies Record<string, OperationDefinition>;

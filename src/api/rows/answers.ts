@@ -5,6 +5,8 @@
 import { ERROR_REASONS } from '../../base/errors.ts';
 import {
   anything,
+  bool,
+  integer,
   listOf,
   object,
   optional,
@@ -13,9 +15,7 @@ import {
   text,
   time,
   type ValueOf,
-  whole,
   word,
-  yesNo,
 } from '../../base/shape.ts';
 
 /** A page of items with a cursor. */
@@ -30,7 +30,7 @@ export const PROBLEM = object(
   {
     type: text('`urn:carillon:problem:` followed by the code'),
     title: text('a short summary of the code'),
-    status: whole('the HTTP status'),
+    status: integer('the HTTP status'),
     code: text('the machine-readable error code'),
     reason: optional(word(ERROR_REASONS, 'a more specific cause, for some `conflict` and `unauthorized` errors')),
     detail: text('a human-readable explanation'),
@@ -78,7 +78,7 @@ export type Taken = ValueOf<typeof TAKEN>;
 export const QUARANTINE = object(
   {
     since: time('when the first internal error occurred'),
-    index: whole('the Raft log entry that failed, as in the server log'),
+    index: integer('the Raft log entry that failed, as in the server log'),
     commands: listOf(text('a command type'), 'the internal commands that failed, for a bug report'),
   },
   'Quarantine',
@@ -89,7 +89,7 @@ export const CHANGE = object(
     field: text('the field name; executor options appear as `executor_config.command`'),
     before: anything('the old value; null if unset'),
     after: anything('the new value'),
-    secret: optional(yesNo('the values are redacted because they may contain a secret')),
+    secret: optional(bool('the values are redacted because they may contain a secret')),
   },
   'FieldChange',
 );

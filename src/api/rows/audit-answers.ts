@@ -1,7 +1,9 @@
 /** Response schemas for the audit log and job versions. */
 import {
   as,
+  bool,
   extend,
+  integer,
   listOf,
   object,
   optional,
@@ -9,8 +11,6 @@ import {
   text,
   time,
   type ValueOf,
-  whole,
-  yesNo,
 } from '../../base/shape.ts';
 import { CHANGE, pageOf } from './answers.ts';
 import { JOB_DOCUMENT } from './job-answers.ts';
@@ -24,8 +24,8 @@ export const AUDITED = object(
     about: text('the name of the job, node, limit, token, secret or server; may be empty'),
     run: optional(text('the run that was started or cancelled')),
     changes: optional(listOf(CHANGE, 'the changed fields')),
-    refused: optional(yesNo('the request was denied and had no effect')),
-    count: optional(whole('the number of further denied requests that are not listed individually')),
+    refused: optional(bool('the request was denied and had no effect')),
+    count: optional(integer('the number of further denied requests that are not listed individually')),
   },
   'Audited',
 );
@@ -35,10 +35,10 @@ export const AUDIT_PAGE = extend(pageOf(AUDITED), { newest: text('pass this as `
 export type AuditPage = ValueOf<typeof AUDIT_PAGE>;
 
 const VERSION_FIELDS = {
-  version: whole('the version number, which increases with each change'),
+  version: integer('the version number, which increases with each change'),
   at: time('when this version was saved'),
   by: orNull(text('who saved it, if known')),
-  current: yesNo('whether this is the current version'),
+  current: bool('whether this is the current version'),
   changes: listOf(CHANGE, 'differences from the previous version; empty for the oldest retained version'),
   deleted_at: optional(time('when the job was deleted, if this was its last version')),
   deleted_by: optional(orNull(text('who deleted it'))),
@@ -47,7 +47,7 @@ export const VERSION = object(VERSION_FIELDS, 'Version');
 export type Version = ValueOf<typeof VERSION>;
 
 export const WHOLE_VERSION = extend(VERSION, {
-  compared_with: orNull(whole('the version that `changes` is relative to, or null')),
+  compared_with: orNull(integer('the version that `changes` is relative to, or null')),
   job: as(JOB_DOCUMENT, 'the job document, without default values'),
 });
 export type WholeVersion = ValueOf<typeof WHOLE_VERSION>;

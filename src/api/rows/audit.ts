@@ -3,7 +3,7 @@ import { listOf } from '../../base/shape.ts';
 import { auditCursor, numberUpTo, past, plain, wholeNumber, yesOrNo } from '../query-kinds.ts';
 import { AUDIT_PAGE, VERSION, WHOLE_VERSION } from './audit-answers.ts';
 import { PUT_JOB } from './job-answers.ts';
-import { type OperationRow, param } from './row.ts';
+import { type OperationDefinition, param } from './row.ts';
 
 export const AUDIT_OPERATIONS = {
   audit: {
@@ -54,4 +54,4 @@ export const AUDIT_OPERATIONS = {
     changes: 'jobs',
     level: 8,
   },
-} as const satisfies Record<string, OperationRow>;
+} as const satisfies Record<string, OperationDefinition>;

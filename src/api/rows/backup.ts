@@ -1,7 +1,7 @@
 /** The definition of the backup operation. */
 import { text } from '../../base/shape.ts';
 import { yesOrNo } from '../query-kinds.ts';
-import { type OperationRow, param } from './row.ts';
+import { type OperationDefinition, param } from './row.ts';
 
 export const BACKUP_OPERATIONS = {
   backup: {
@@ -22,4 +22,4 @@ export const BACKUP_OPERATIONS = {
     answer: text('gzipped JSON Lines'),
     file: 'application/gzip',
   },
-} as const satisfies Readonly<Record<string, OperationRow>>;
+} as const satisfies Readonly<Record<string, OperationDefinition>>;

@@ -3,7 +3,7 @@
 import { listOf } from '../../base/shape.ts';
 import { plain } from '../query-kinds.ts';
 import { CALENDAR } from './calendar-answers.ts';
-import { type OperationRow, param } from './row.ts';
+import { type OperationDefinition, param } from './row.ts';
 
 export const CALENDAR_OPERATIONS = {
   calendars: {
@@ -48,4 +48,4 @@ export const CALENDAR_OPERATIONS = {
     changes: 'cluster',
     level: 9,
   },
-} as const satisfies Record<string, OperationRow>;
+} as const satisfies Record<string, OperationDefinition>;

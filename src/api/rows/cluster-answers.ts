@@ -1,6 +1,8 @@
 /** Response schemas for nodes, shared limits, settings and cluster membership. */
 import {
   anything,
+  bool,
+  integer,
   listOf,
   mapOf,
   object,
@@ -9,29 +11,27 @@ import {
   orNull,
   text,
   type ValueOf,
-  whole,
   word,
-  yesNo,
 } from '../../base/shape.ts';
 import { EXECUTION } from './run-answers.ts';
 
 const MEMBER_FIELDS = {
   Name: text('the name of the node'),
   Addr: text('the host of its address'),
-  Port: whole('the port of its address'),
+  Port: integer('the port of its address'),
   Tags: mapOf(text(), 'its tags, with `server` and `version`'),
-  Status: whole('1 alive, 3 left, 4 failed'),
-  ...{ ProtocolMin: whole(), ProtocolMax: whole(), ProtocolCur: whole() },
-  ...{ DelegateMin: whole(), DelegateMax: whole(), DelegateCur: whole() },
+  Status: integer('1 alive, 3 left, 4 failed'),
+  ...{ ProtocolMin: integer(), ProtocolMax: integer(), ProtocolCur: integer() },
+  ...{ DelegateMin: integer(), DelegateMax: integer(), DelegateCur: integer() },
   node: text('the node ID'),
-  boot: whole('how many times it has started'),
-  is_server: yesNo('whether it is a server'),
-  is_leader: yesNo('whether it is the leader'),
-  is_alive: yesNo('whether the leader can reach it'),
-  is_drained: yesNo('whether it is drained and receives no new work'),
-  session: whole('its session number'),
-  slots: whole('how many attempts it can run at once'),
-  slots_used: whole('how many attempts are running'),
+  boot: integer('how many times it has started'),
+  is_server: bool('whether it is a server'),
+  is_leader: bool('whether it is the leader'),
+  is_alive: bool('whether the leader can reach it'),
+  is_drained: bool('whether it is drained and receives no new work'),
+  session: integer('its session number'),
+  slots: integer('how many attempts it can run at once'),
+  slots_used: integer('how many attempts are running'),
   version: text('the version of its build'),
   address: text('where it can be reached'),
   executors: listOf(text(), 'the executors that it supports; it receives only jobs that use one of them'),
@@ -50,8 +50,8 @@ export const DRAINED_MEMBER = object({
 export const LIMIT = object(
   {
     name: text('the name of the shared limit'),
-    units: whole('capacity in units'),
-    used: whole('units in use'),
+    units: integer('capacity in units'),
+    used: integer('units in use'),
     rate: optional(text('the rate limit in units per period, such as `100/minute`')),
   },
   'Limit',
@@ -61,14 +61,14 @@ export type Limit = ValueOf<typeof LIMIT>;
 export const RESTORE_STEP = object({
   backup: text('the checksum of the file, the same in all steps'),
   step: word(['begin', 'rows', 'end']),
-  level: optional(whole('for `begin`: the feature level of the backup')),
+  level: optional(integer('for `begin`: the feature level of the backup')),
   version: optional(text('for `begin`: the build that wrote the backup')),
   rows: optional(listOf(anything(), 'for `rows`: key and row pairs, in key order')),
 });
 export const RESTORE_PROGRESS = object({
   after: text('the key of the last restored row; the next step continues after it'),
-  rows: whole('the number of rows received'),
-  done: yesNo('whether the restore is complete and jobs are being scheduled'),
+  rows: integer('the number of rows received'),
+  done: bool('whether the restore is complete and jobs are being scheduled'),
 });
 
 export const SETTINGS = object(
@@ -77,7 +77,7 @@ export const SETTINGS = object(
     keep_fires: text('retention period for schedule outcomes'),
     keep_audit: text('retention period for the audit log'),
     default_zone: text('the default time zone of jobs'),
-    default_targets: oneOf(word(['all']), whole('the default number of nodes that a job runs on')),
+    default_targets: oneOf(word(['all']), integer('the default number of nodes that a job runs on')),
   },
   'Settings',
 );
@@ -90,11 +90,11 @@ export const HEALTH = object(
       listOf(text(), 'problems that do not stop this server from working, such as another server being unreachable'),
     ),
     zone_data: text('the version of the time zone database on this server'),
-    leader: yesNo('whether this server is the leader'),
+    leader: bool('whether this server is the leader'),
     leader_name: orNull(text('the name of the leader')),
-    term: whole('the Raft term'),
-    applied_index: whole('the last log index that this server has applied'),
-    commit_index: whole('the last log index that it knows to be committed'),
+    term: integer('the Raft term'),
+    applied_index: integer('the last log index that this server has applied'),
+    commit_index: integer('the last log index that it knows to be committed'),
   },
   'Health',
 );
@@ -103,12 +103,12 @@ export type Health = ValueOf<typeof HEALTH>;
 export const CLUSTER = object(
   {
     leader: orNull(text('the name of the leader')),
-    term: whole('the Raft term'),
-    commit_index: whole('the last committed log index'),
-    last_index: whole('the last log index'),
-    first_index: whole('the first retained log index'),
-    feature_level: whole('the feature level, which all servers support'),
-    settled: yesNo('whether no membership change is in progress'),
+    term: integer('the Raft term'),
+    commit_index: integer('the last committed log index'),
+    last_index: integer('the last log index'),
+    first_index: integer('the first retained log index'),
+    feature_level: integer('the feature level, which all servers support'),
+    settled: bool('whether no membership change is in progress'),
     servers: listOf(
       object(
         {
@@ -116,11 +116,11 @@ export const CLUSTER = object(
           node: text('the node ID'),
           role: word(['voter', 'joining', 'leaving', 'learner'], 'its Raft membership role'),
           replaces: orNull(text('the server that it is replacing')),
-          is_leader: yesNo('whether it is the leader'),
-          alive: orNull(yesNo('whether the leader can reach it; null if this server is not the leader')),
-          match_index: whole('the last log index replicated to it'),
+          is_leader: bool('whether it is the leader'),
+          alive: orNull(bool('whether the leader can reach it; null if this server is not the leader')),
+          match_index: integer('the last log index replicated to it'),
           replication: text('its replication state'),
-          wounded: yesNo(
+          wounded: bool(
             'whether it lost part of its log or state, and does not count towards quorum until it recovers',
           ),
         },
@@ -138,8 +138,8 @@ export const CHANGE_EVENT = object(
   {
     type: word(['change']),
     jobs: oneOf(listOf(text()), word(['all'])),
-    nodes: yesNo('whether nodes joined, left or were drained'),
-    cluster: yesNo('whether limits, pauses, settings, the leader or the servers changed'),
+    nodes: bool('whether nodes joined, left or were drained'),
+    cluster: bool('whether limits, pauses, settings, the leader or the servers changed'),
   },
   'ChangeEvent',
 );

@@ -1,7 +1,7 @@
 /** Operation definitions for nodes, shared limits, settings and cluster membership. */
 import { anything, listOf, text } from '../../base/shape.ts';
 import { UNITS_MAX } from '../../jobs/run-fields.ts';
-import { ZONE } from '../../jobs/zone-names.ts';
+import { ZONE_SYNTAX } from '../../jobs/zone-names.ts';
 import { longDuration, numberUpTo, plain, rate, targetsOrAll, yesOrNo } from '../query-kinds.ts';
 import {
   CHANGE_EVENT,
@@ -15,7 +15,7 @@ import {
   RESTORE_STEP,
   SETTINGS,
 } from './cluster-answers.ts';
-import { type OperationRow, param } from './row.ts';
+import { type OperationDefinition, param } from './row.ts';
 
 export const CLUSTER_OPERATIONS = {
   openapi: {
@@ -111,7 +111,7 @@ export const CLUSTER_OPERATIONS = {
     http: ['PATCH /v1/settings'],
     nats: 'cluster.set',
     query: {
-      default_zone: param({ allowed: ZONE, read: (text: string) => text }, 'the default time zone of jobs'),
+      default_zone: param({ allowed: ZONE_SYNTAX, read: (text: string) => text }, 'the default time zone of jobs'),
       default_targets: param(targetsOrAll, 'the default number of nodes that a job runs on'),
       keep_fires: param(longDuration, 'retention period for schedule outcomes'),
       keep_audit: param(longDuration, 'retention period for the audit log; default: 90 days'),
@@ -200,4 +200,4 @@ export const CLUSTER_OPERATIONS = {
     answer: CLUSTER,
     changes: 'cluster',
   },
-} as const satisfies Record<string, OperationRow>;
+} as const satisfies Record<string, OperationDefinition>;

@@ -1,13 +1,13 @@
 /** Operation definitions for Dkron compatibility and migration. */
-import { listOf, object, optional, orNull, text, time, whole, word, yesNo } from '../../base/shape.ts';
+import { bool, integer, listOf, object, optional, orNull, text, time, word } from '../../base/shape.ts';
 import { numberUpTo } from '../query-kinds.ts';
 import { JOB, JOB_DOCUMENT, PUT_OUTCOME } from './job-answers.ts';
-import { type OperationRow, param } from './row.ts';
+import { type OperationDefinition, param } from './row.ts';
 
-const EARLIER = object({
+const IMPORTED_RESULTS = object({
   name: text('the name of an existing job'),
-  success_count: optional(whole('successful runs')),
-  error_count: optional(whole('failed runs')),
+  success_count: optional(integer('successful runs')),
+  error_count: optional(integer('failed runs')),
   last_success: optional(orNull(time('the end of the last successful run'))),
   last_error: optional(orNull(time('the end of the last failed run'))),
   status: optional(word(['', 'success', 'failed', 'partially_failed'], 'the result of the last run')),
@@ -15,8 +15,8 @@ const EARLIER = object({
 
 const DAYS = object({
   date: text('the day in UTC, such as `2026-12-24`'),
-  success_count: whole('runs that succeeded'),
-  failed_count: whole('runs that failed on at least one node'),
+  success_count: integer('runs that succeeded'),
+  failed_count: integer('runs that failed on at least one node'),
 });
 
 export const DKRON_OPERATIONS = {
@@ -35,7 +35,7 @@ export const DKRON_OPERATIONS = {
     role: 'admin',
     http: ['POST /v1/results'],
     nats: 'job.results',
-    body: listOf(EARLIER),
+    body: listOf(IMPORTED_RESULTS),
     answer: listOf(PUT_OUTCOME),
     changes: 'jobs',
     level: 8,
@@ -63,7 +63,7 @@ export const DKRON_OPERATIONS = {
     role: 'admin',
     http: ['POST /v1/leave'],
     nats: null,
-    answer: object({ leaving: yesNo('always true') }),
+    answer: object({ leaving: bool('always true') }),
     changes: 'nodes',
   },
-} as const satisfies Record<string, OperationRow>;
+} as const satisfies Record<string, OperationDefinition>;

@@ -1,7 +1,9 @@
 /** Response schemas for jobs, schedules and schedule outcomes. */
 import {
   as,
+  bool,
   extend,
+  integer,
   listOf,
   object,
   oneOf,
@@ -12,9 +14,7 @@ import {
   text,
   time,
   type ValueOf,
-  whole,
   word,
-  yesNo,
 } from '../../base/shape.ts';
 import type { Field } from '../../jobs/field.ts';
 import { DOCUMENT_FIELDS, JOB_FIELDS, type JobDocument } from '../../jobs/job-fields.ts';
@@ -25,7 +25,7 @@ const MISS = object(
   {
     first: time('the first scheduled time in the range'),
     last: time('the last scheduled time in the range'),
-    count: whole('the number of scheduled times'),
+    count: integer('the number of scheduled times'),
     reason: text('why they did not run'),
   },
   'Miss',
@@ -33,8 +33,8 @@ const MISS = object(
 
 const OWN_FIELDS = {
   id: text('the job name'),
-  success_count: whole('attempts that succeeded'),
-  error_count: whole('attempts that failed'),
+  success_count: integer('attempts that succeeded'),
+  error_count: integer('attempts that failed'),
   last_success: orNull(time('when the last successful attempt finished')),
   last_error: orNull(time('when the last failed attempt finished')),
   dependent_jobs: orNull(listOf(text(), 'the jobs that have this one as their parent')),
@@ -46,7 +46,7 @@ const OWN_FIELDS = {
   uid: text('a unique ID that is never reused, even for a job of the same name'),
   zone: text('the time zone of the schedule'),
   created_at: time('creation time'),
-  modified_index: whole('the log index of the last change, for use in `If-Match`'),
+  modified_index: integer('the log index of the last change, for use in `If-Match`'),
   missed: orNull(as(MISS, 'the latest scheduled times with an outcome, if they were missed')),
   paused: orNull(as(PAUSE, 'the pause in effect for the job')),
   parent_status: orNull(
@@ -98,15 +98,15 @@ export type Job = ValueOf<typeof JOB>;
 const FIRE_FIELDS = {
   outcome: word(['open', 'ran', 'skipped', 'missed'], 'the outcome of the scheduled time'),
   reason: text('why it did not run; may be empty'),
-  index: whole('the log index of the outcome'),
+  index: integer('the log index of the outcome'),
   scheduled_at: optional(time('the scheduled time')),
   run: optional(text('its run')),
-  lateness_ms: optional(orNull(whole('the start delay in milliseconds'))),
-  merged: optional(whole('the number of scheduled times that this entry represents')),
+  lateness_ms: optional(orNull(integer('the start delay in milliseconds'))),
+  merged: optional(integer('the number of scheduled times that this entry represents')),
   first: optional(time('the first scheduled time of a range')),
   last: optional(time('the last scheduled time in the range')),
-  count: optional(whole('the number of scheduled times in the range')),
-  made_up: optional(yesNo('the time has been backfilled')),
+  count: optional(integer('the number of scheduled times in the range')),
+  made_up: optional(bool('the time has been backfilled')),
 };
 export const FIRE = object(FIRE_FIELDS, 'Fire');
 export type Fire = ValueOf<typeof FIRE>;
@@ -122,7 +122,7 @@ export const PAST_FIRE = object(
   'PastFire',
 );
 
-export const SCORE_LINE = object(
+export const TIMELINE_ROW = object(
   {
     job: text('the name of the job'),
     past: listOf(PAST_FIRE, 'the outcomes of its scheduled times, newest first'),
@@ -131,9 +131,9 @@ export const SCORE_LINE = object(
   },
   'ScoreLine',
 );
-export type ScoreLine = ValueOf<typeof SCORE_LINE>;
+export type ScoreLine = ValueOf<typeof TIMELINE_ROW>;
 
-export const MISSED_LINE = object(
+export const JOB_MISSED_TIMES = object(
   {
     job: text('the name of the job'),
     zone: text('the time zone of its schedule'),
@@ -144,30 +144,30 @@ export const MISSED_LINE = object(
       'jobs in `after` that have not completed as required since the day of the latest missed or skipped time',
     ),
     paused: orNull(as(PAUSE, 'the pause currently in effect for the job')),
-    count: whole('the number of times that did not run'),
+    count: integer('the number of times that did not run'),
     first: orNull(time('the earliest of these times')),
     last: orNull(time('the latest of these times')),
     stretches: listOf(
       object({
         first: time('the first scheduled time in the range'),
         last: time('the last scheduled time in the range'),
-        count: whole('the number of scheduled times in the range'),
+        count: integer('the number of scheduled times in the range'),
         outcome: word(['missed', 'skipped', 'lost'], '`lost`: its run was lost with its node'),
         reason: text('the reason; may be empty'),
-        index: orNull(whole('the log index of the outcome')),
+        index: orNull(integer('the log index of the outcome')),
       }),
       'ranges of times that did not run, newest first',
     ),
     times: listOf(time(), 'the latest of these times, listed individually'),
     others: as(
-      object({ paused: whole(), restored: whole(), skipped: whole() }),
+      object({ paused: integer(), restored: integer(), skipped: integer() }),
       'the number of further times of each kind that `also` did not select',
     ),
   },
   'MissedLine',
 );
-export type MissedLine = ValueOf<typeof MISSED_LINE>;
-export const MISSED = listOf(MISSED_LINE);
+export type MissedLine = ValueOf<typeof JOB_MISSED_TIMES>;
+export const MISSED = listOf(JOB_MISSED_TIMES);
 
 export const PAUSES = listOf(PAUSE, 'the active pauses that cover several jobs');
 
@@ -201,7 +201,7 @@ const PREVIEW_FIELDS = {
     'the next times',
   ),
   left_out: listOf(
-    object({ ...PREVIEWED, count: whole('the number of skipped times') }),
+    object({ ...PREVIEWED, count: integer('the number of skipped times') }),
     'times skipped because daylight saving time (DST) starts',
   ),
 };
@@ -210,7 +210,7 @@ export type Preview = ValueOf<typeof PREVIEW>;
 export const CHECK = object(
   {
     name: text('the job name'),
-    exists: yesNo('whether a job with this name exists'),
+    exists: bool('whether a job with this name exists'),
     warnings: listOf(text(), 'the warnings that saving the job would return'),
     ...PREVIEW_FIELDS,
   },
@@ -225,13 +225,13 @@ export const WHY = object(
     zone: text('the time zone of the job'),
     outcome: text('its outcome'),
     reason: text('the reason; may be empty'),
-    made_up: optional(yesNo('the time has been backfilled')),
+    made_up: optional(bool('the time has been backfilled')),
     answer: text('a human-readable explanation'),
     steps: listOf(
       object({
         at: time('when'),
         text: text('what happened'),
-        is_wait: optional(yesNo('whether the step is a wait before the start')),
+        is_wait: optional(bool('whether the step is a wait before the start')),
       }),
       'the steps of the run, in chronological order',
     ),
@@ -246,8 +246,8 @@ export type Why = ValueOf<typeof WHY>;
 export const STARTS = object(
   {
     from: time('the start of the first step'),
-    step_ms: whole('the length of each step'),
-    counts: listOf(whole(), 'how many runs start in each step'),
+    step_ms: integer('the length of each step'),
+    counts: listOf(integer(), 'how many runs start in each step'),
   },
   'Starts',
 );
@@ -256,22 +256,22 @@ export type Starts = ValueOf<typeof STARTS>;
 /** The stored job, with any warnings. */
 export const PUT_JOB = extend(JOB, { warnings: optional(listOf(text(), 'warnings about the job')) });
 /** The job after the run, together with the run. */
-export const RUN_OF_JOB = extend(JOB, {
-  repeated: optional(yesNo('`true`: an earlier request with the same request ID started the run')),
+export const JOB_WITH_RUN = extend(JOB, {
+  repeated: optional(bool('`true`: an earlier request with the same request ID started the run')),
   run: STARTED_RUN,
 });
 
 /** The job, if one job was paused; otherwise the active shared pauses. */
 export const PAUSE_RESULT = oneOf(JOB, PAUSES);
 /** One timeline for a named job; otherwise a list. */
-export const SCORE = oneOf(SCORE_LINE, listOf(SCORE_LINE));
+export const JOB_TIMELINES = oneOf(TIMELINE_ROW, listOf(TIMELINE_ROW));
 
 export const PLANNED = object(
   {
     name: orNull(text('the name in the submitted document')),
     outcome: word(['created', 'changed', 'unchanged', 'refused'], 'what would happen to the job'),
-    modified_index: optional(orNull(whole('the version of the job, for `apply`; null if the job does not exist'))),
-    disabled: optional(yesNo('`true`: the job stays disabled because the document does not set `disabled`')),
+    modified_index: optional(orNull(integer('the version of the job, for `apply`; null if the job does not exist'))),
+    disabled: optional(bool('`true`: the job stays disabled because the document does not set `disabled`')),
     parents: optional(listOf(text(), 'the stored ancestors of the job')),
     changes: optional(listOf(CHANGE, 'each field that would change')),
     next_before: optional(listOf(time(), 'the next scheduled times before the change')),

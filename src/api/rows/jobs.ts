@@ -17,18 +17,26 @@ import {
   FIRE,
   JOB,
   JOB_DOCUMENT,
+  JOB_TIMELINES,
+  JOB_WITH_RUN,
   MISSED,
   PAUSE_RESULT,
   PLANNED,
   PREVIEW,
   PUT_JOB,
   PUT_OUTCOME,
-  RUN_OF_JOB,
-  SCORE,
   STARTS,
   WHY,
 } from './job-answers.ts';
-import { BEGINNING, LABELS, ONE_RUN, type OperationRow, param, TERMS, WHICH_JOBS } from './row.ts';
+import {
+  ENQUEUE_PARAMS,
+  JOB_FILTERS,
+  LABELS,
+  type OperationDefinition,
+  OVERRIDE_PARAMS,
+  param,
+  START_PARAMS,
+} from './row.ts';
 
 export const FIRES_MAX = 1_000;
 const RUN_ON_CREATE = { runoncreate: param(presence, 'if present, with any value, also runs each job') };
@@ -39,7 +47,7 @@ export const JOB_OPERATIONS = {
     role: 'viewer',
     http: ['GET /v1/jobs'],
     nats: 'job.list',
-    query: WHICH_JOBS,
+    query: JOB_FILTERS,
     answer: listOf(JOB),
     isRead: true,
   },
@@ -175,13 +183,13 @@ export const JOB_OPERATIONS = {
     role: 'runner',
     http: ['POST /v1/jobs/:job/run', 'POST /v1/jobs/:job'],
     nats: 'job.run',
-    query: BEGINNING,
+    query: START_PARAMS,
     fields: {
-      ...ONE_RUN,
-      ...TERMS,
+      ...OVERRIDE_PARAMS,
+      ...ENQUEUE_PARAMS,
       scheduled_at: param(plain, 'a past scheduled time to backfill; the run has the lowest priority'),
     },
-    answer: RUN_OF_JOB,
+    answer: JOB_WITH_RUN,
     changes: 'runs',
   },
   fires: {
@@ -204,7 +212,7 @@ export const JOB_OPERATIONS = {
     http: ['GET /v1/jobs/:job/missed', 'GET /v1/missed'],
     nats: 'job.missed',
     query: {
-      ...WHICH_JOBS,
+      ...JOB_FILTERS,
       from: param(past, 'start time; default: 24 hours before `to`'),
       to: param(past, 'end time; default: now'),
       also: param(
@@ -246,14 +254,14 @@ export const JOB_OPERATIONS = {
     http: ['GET /v1/jobs/:job/score', 'GET /v1/score'],
     nats: 'job.score',
     query: {
-      ...WHICH_JOBS,
+      ...JOB_FILTERS,
       jobs: param(plain, 'up to 100 comma-separated job names, overriding the other filters'),
       from: param(past, 'start time; default: 30 minutes ago'),
       to: param(past, 'end time; default: 30 minutes from now'),
       limit: param(numberUpTo(200), 'times per job, at most 200; default: 50'),
       step: param(durationUpToDay, 'the minimum spacing between upcoming times'),
     },
-    answer: SCORE,
+    answer: JOB_TIMELINES,
     isRead: true,
   },
   starts: {
@@ -269,4 +277,4 @@ export const JOB_OPERATIONS = {
     answer: STARTS,
     isRead: true,
   },
-} as const satisfies Record<string, OperationRow>;
+} as const satisfies Record<string, OperationDefinition>;

@@ -1,5 +1,5 @@
 /** Response schemas of the notification operations. The web UI imports their types, so this file must not import Node code. */
-import { listOf, object, orNull, text, time, type ValueOf, whole, word } from '../../base/shape.ts';
+import { integer, listOf, object, orNull, text, time, type ValueOf, word } from '../../base/shape.ts';
 import { HAPPENINGS, type Happening } from '../../jobs/happening.ts';
 
 const WHAT = [...(Object.keys(HAPPENINGS) as Happening[]), 'output'] as const;
@@ -13,7 +13,7 @@ export const WAITING_MESSAGE = object(
     run: orNull(text('the run ID, or null')),
     since: time('when it happened'),
     tried_at: orNull(time('time of the last delivery attempt, or null')),
-    tries: whole('number of delivery attempts'),
+    tries: integer('number of delivery attempts'),
     next_try_at: orNull(time('time of the next delivery attempt; null if abandoned')),
     undelivered: listOf(UNDELIVERED, 'the channels that have not received it'),
   },
@@ -23,8 +23,8 @@ export type WaitingMessage = ValueOf<typeof WAITING_MESSAGE>;
 
 export const MESSAGES = object(
   {
-    given_up: whole('notifications abandoned in the last week, after a day of retries'),
-    waiting: whole('notifications awaiting delivery'),
+    given_up: integer('notifications abandoned in the last week, after a day of retries'),
+    waiting: integer('notifications awaiting delivery'),
     items: listOf(WAITING_MESSAGE, 'abandoned notifications, newest first, then pending ones'),
   },
   'Messages',

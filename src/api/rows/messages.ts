@@ -3,7 +3,7 @@
 import { listOf } from '../../base/shape.ts';
 import { numberUpTo, plain } from '../query-kinds.ts';
 import { MESSAGES, TESTED } from './message-answers.ts';
-import { type OperationRow, param } from './row.ts';
+import { type OperationDefinition, param } from './row.ts';
 
 export const MESSAGE_OPERATIONS = {
   'message-list': {
@@ -23,4 +23,4 @@ export const MESSAGE_OPERATIONS = {
     query: { job: param(plain, 'only to the notification channels of this job') },
     answer: listOf(TESTED),
   },
-} as const satisfies Record<string, OperationRow>;
+} as const satisfies Record<string, OperationDefinition>;

@@ -8,7 +8,7 @@ import {
   numberUpTo,
   oneOf,
   plain,
-  type QueryKind,
+  type QueryParser,
   runId,
   runKey,
   upToYears,
@@ -17,7 +17,7 @@ import {
 } from '../query-kinds.ts';
 
 /** A query or body field, with its description for the reference. */
-export interface Param<Value = unknown> extends QueryKind<Value>, Privilege {
+export interface Param<Value = unknown> extends QueryParser<Value>, Privilege {
   readonly meaning: string;
 }
 
@@ -34,7 +34,7 @@ export interface MapParam extends Privilege {
 
 export type Params = Readonly<Record<string, Param | MapParam>>;
 
-export interface OperationRow {
+export interface OperationDefinition {
   /** A one-line description for the reference, starting with a verb. */
   readonly does: string;
   readonly role: Role;
@@ -67,7 +67,7 @@ export interface OperationRow {
   readonly isRead?: true;
 }
 
-export function param<Value>(kind: QueryKind<Value>, meaning: string): Param<Value> {
+export function param<Value>(kind: QueryParser<Value>, meaning: string): Param<Value> {
   return { ...kind, meaning };
 }
 
@@ -79,7 +79,7 @@ export const PAGE = {
   _end: param(wholeNumber, 'index after the last item'),
 };
 
-export const WHICH_JOBS = {
+export const JOB_FILTERS = {
   metadata: LABELS,
   q: param(plain, 'a case-insensitive substring of the name or display name'),
   status: param(
@@ -99,19 +99,19 @@ export const WHICH_JOBS = {
   ...PAGE,
 };
 
-export const WAITING = {
+export const WAIT_PARAMS = {
   wait: param(yesOrNo, '`false`: respond immediately with 202, as for a delayed run'),
   timeout: param(durationUpToDay, 'how long to wait for the run before responding with 202; default: `60m`'),
 };
 
 /** Query fields of operations that start a run. */
-export const BEGINNING = {
-  ...WAITING,
+export const START_PARAMS = {
+  ...WAIT_PARAMS,
   again: param(runId, 'the run that this request ID started; if it failed or was cancelled, the job runs again'),
 };
 
 /** Enqueue options: start time, deduplication, ordering and priority. */
-export const TERMS = {
+export const ENQUEUE_PARAMS = {
   at: param(plain, 'a future start time, such as `2027-01-31T09:30:00Z`, `18:00` or `Monday 06:00`'),
   delay: param(upToYears, 'how long to delay the run, such as `10m`. Default: the `delay` of the job, or none'),
   key: param(runKey, 'deduplication key: a job has at most one active run per key. Default: the `key` of the job'),
@@ -130,7 +130,7 @@ export const TERMS = {
   key_for: param(upToYears, 'the minimum time for which the key stays reserved, even after its run has finished'),
 } as const satisfies Params;
 
-export const ONE_RUN = {
+export const OVERRIDE_PARAMS = {
   command: { ...param(plain, 'overrides the command of a `shell` job; runs in a shell'), role: 'operator' },
   env: { isMap: true, role: 'operator', meaning: 'additional environment variables for a `shell` job' },
   payload: param(plain, 'standard input, the `input` of a function, or an HTTP request body: a string or any JSON'),
@@ -140,4 +140,8 @@ export const ONE_RUN = {
 } as const satisfies Params;
 
 /** Fields of each run in a batch. The runner role may set all of them. */
-export const SUBMITTED = { payload: ONE_RUN.payload, inputs: ONE_RUN.inputs, ...TERMS } as const satisfies Params;
+export const BATCH_RUN_PARAMS = {
+  payload: OVERRIDE_PARAMS.payload,
+  inputs: OVERRIDE_PARAMS.inputs,
+  ...ENQUEUE_PARAMS,
+} as const satisfies Params;

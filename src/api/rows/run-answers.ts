@@ -3,6 +3,8 @@
 import {
   anything,
   as,
+  bool,
+  integer,
   listOf,
   mapOf,
   object,
@@ -12,9 +14,7 @@ import {
   text,
   time,
   type ValueOf,
-  whole,
   word,
-  yesNo,
 } from '../../base/shape.ts';
 import { EXECUTION_OUTCOMES } from '../../jobs/execution.ts';
 import { BLOCKERS } from '../../jobs/outcome-words.ts';
@@ -51,12 +51,12 @@ const RUN_FIELDS = {
   scheduled_at: orNull(time('the scheduled time of the run')),
   created_at: time('when the run was created'),
   finished_at: orNull(time('when the run finished')),
-  group: whole('the Dkron-compatible run number, which exceeds 2^53'),
-  targets: whole('the number of nodes that it runs on'),
+  group: integer('the Dkron-compatible run number, which exceeds 2^53'),
+  targets: integer('the number of nodes that it runs on'),
   waiting_since: orNull(time('when the run, or part of it, started waiting for a slot, a node or a shared limit')),
   left_out: optional(
     as(
-      object({ nodes: listOf(text()), count: whole(), reason: word(['overlap']) }),
+      object({ nodes: listOf(text()), count: integer(), reason: word(['overlap']) }),
       'for a job on all nodes, the nodes skipped because an earlier run was still active: their count and the first names',
     ),
   ),
@@ -64,7 +64,7 @@ const RUN_FIELDS = {
   begins_at: optional(time('the start time of a delayed run')),
   key: optional(text('its deduplication key')),
   concurrency_key: optional(text('runs of the job with the same concurrency key execute one at a time')),
-  priority: optional(whole('higher values go first among the waiting runs of the job')),
+  priority: optional(integer('higher values go first among the waiting runs of the job')),
   by: optional(text('who started the run manually, if known')),
   stopped_by: optional(text('who cancelled it')),
   updated_by: optional(text('who last updated or postponed it by its key')),
@@ -75,7 +75,7 @@ export const RUN = object(RUN_FIELDS, 'Run');
 export type Run = ValueOf<typeof RUN>;
 
 export const PROGRESS = object({
-  percent: orNull(whole('0 to 100; null if unknown')),
+  percent: orNull(integer('0 to 100; null if unknown')),
   text: text('a status message; may be empty'),
 });
 
@@ -85,24 +85,24 @@ export const EXECUTION = object(
     job_name: text('the name of the job'),
     started_at: time('when the attempt started, or else when it was assigned to a node'),
     finished_at: time('when it finished; `0001-01-01T00:00:00Z` while it is running'),
-    success: yesNo('whether it succeeded'),
+    success: bool('whether it succeeded'),
     output: optional(text('the tail of its output; absent if empty')),
     node_name: text('the name of the node'),
-    group: whole('the Dkron-compatible run number, which exceeds 2^53'),
-    attempt: whole('the attempt number, from 1 on each node'),
-    output_truncated: optional(yesNo('whether the start of `output` was cut off')),
+    group: integer('the Dkron-compatible run number, which exceeds 2^53'),
+    attempt: integer('the attempt number, from 1 on each node'),
+    output_truncated: optional(bool('whether the start of `output` was cut off')),
     scheduled_at: orNull(time('the scheduled time of the run')),
     outcome: orNull(word(EXECUTION_OUTCOMES, 'the outcome; null while it is running')),
     reason: text('the reason for the outcome; may be empty'),
-    exit_code: orNull(whole('the exit code of its process, or the HTTP response status')),
+    exit_code: orNull(integer('the exit code of its process, or the HTTP response status')),
     signal: orNull(text('the signal that terminated its process')),
     run: text('the run that it belongs to'),
     result: anything('the returned result, or null'),
     node: text('the id of the node'),
-    output_bytes: whole('the total output size in bytes'),
+    output_bytes: integer('the total output size in bytes'),
     waits_for: optional(
       as(
-        object({ name: text(), pid: orNull(whole()) }),
+        object({ name: text(), pid: orNull(integer()) }),
         'the process that keeps the output open after the job has exited; `pid` is null if it cannot be found',
       ),
     ),
@@ -132,7 +132,7 @@ export const LISTED_RUN = object(
     blocked_by: BLOCKED_BY,
     nodes: listOf(text(), 'the names of the nodes that it was assigned to'),
     started_at: orNull(time('when its first attempt started')),
-    took_ms: orNull(whole('milliseconds from then to the end of its last attempt')),
+    took_ms: orNull(integer('milliseconds from then to the end of its last attempt')),
     next_try_at: optional(time('when the next attempt starts, if the run is waiting to retry')),
     last_line: optional(text('the last line of output, if it failed')),
   },
@@ -150,29 +150,29 @@ export const STARTED_RUN = object({
 });
 export type StartedRun = ValueOf<typeof STARTED_RUN>;
 
-export const HOOKED = object(
+export const WEBHOOK_RESULT = object(
   {
     job: text('the name of the job'),
     run: object({ id: text('the run ID'), state: word(RUN_STATES, 'its current status') }),
-    repeated: optional(yesNo('`true`: an earlier delivery of the same event started the run')),
+    repeated: optional(bool('`true`: an earlier delivery of the same event started the run')),
   },
   'Hooked',
 );
 
-const MADE_RUN = {
+const ENQUEUED_RUN = {
   id: optional(text('the run ID')),
   state: optional(word(RUN_STATES, 'its current status')),
-  repeated: optional(yesNo('`true`: an existing run has the same key')),
+  repeated: optional(bool('`true`: an existing run has the same key')),
   problem: optional(anything('why no run was created')),
 };
 
 export const MANY_RUNS = object(
-  { batch: text('the batch ID of the new runs'), runs: listOf(object(MADE_RUN), 'in request order') },
+  { batch: text('the batch ID of the new runs'), runs: listOf(object(ENQUEUED_RUN), 'in request order') },
   'ManyRuns',
 );
 
 export const REPEATED_RUN = object(
-  { of: text('the original run'), job: text('the name of its job'), ...MADE_RUN },
+  { of: text('the original run'), job: text('the name of its job'), ...ENQUEUED_RUN },
   'RepeatedRun',
 );
 
@@ -180,11 +180,11 @@ export const BATCH = object(
   {
     id: text('the batch ID'),
     job: text('the name of the job'),
-    runs: whole('how many runs it has'),
-    succeeded: whole('how many of them succeeded'),
-    failed: whole('how many failed on at least one node'),
-    cancelled: whole('how many were cancelled'),
-    missed: whole('how many were missed'),
+    runs: integer('how many runs it has'),
+    succeeded: integer('how many of them succeeded'),
+    failed: integer('how many failed on at least one node'),
+    cancelled: integer('how many were cancelled'),
+    missed: integer('how many were missed'),
     created_at: time('creation time'),
     ended_at: orNull(time('when the last run finished; null while any is active')),
   },
@@ -200,9 +200,9 @@ export const FAILURES = object(
           job: text('the name of the job'),
           displayname: text('its display name'),
           zone: text('its time zone'),
-          failed: whole('runs that failed'),
-          missed: whole('missed scheduled times'),
-          is_lasting: yesNo('whether the job is enabled and its latest run failed or its latest time was missed'),
+          failed: integer('runs that failed'),
+          missed: integer('missed scheduled times'),
+          is_lasting: bool('whether the job is enabled and its latest run failed or its latest time was missed'),
           last_at: time('the time of the latest failure'),
           reason: text('a human-readable reason'),
           last_line: text('the last line of output'),
@@ -210,27 +210,27 @@ export const FAILURES = object(
           node_name: orNull(text('where it ran')),
           outcome: word(RUN_STATES, 'how it ended'),
           counted_from: orNull(time('the start of the retained run history, if later than `since`')),
-          interval_ms: whole('the approximate interval between its runs'),
+          interval_ms: integer('the approximate interval between its runs'),
           next: orNull(time('its next scheduled time')),
           paused: orNull(PAUSE),
           taken: optional(as(TAKEN, 'who has acknowledged the failure, if anyone')),
           quarantine: optional(as(QUARANTINE, 'present while the job is quarantined after an internal error')),
-          disabled: yesNo('whether the job is disabled'),
+          disabled: bool('whether the job is disabled'),
         },
         'Failure',
       ),
       'one item per job, infrequent jobs first',
     ),
-    is_cut: yesNo('whether there may be more jobs'),
+    is_cut: bool('whether there may be more jobs'),
   },
   'Failures',
 );
 export type Failures = ValueOf<typeof FAILURES>;
 
-const OF_ATTEMPT = {
+const ATTEMPT_FIELDS = {
   execution: text('the execution ID of the attempt'),
   node_name: text('the name of its node'),
-  attempt: whole('the attempt number, from 1 on each node'),
+  attempt: integer('the attempt number, from 1 on each node'),
 };
 
 export const LOG_EVENT = oneOf(
@@ -238,30 +238,30 @@ export const LOG_EVENT = oneOf(
   object({
     type: word(['output']),
     stream: word(['both', 'out', 'err'], '`out` or `err` for a job with `streams: split`'),
-    offset: whole('the byte offset within the output of the attempt'),
+    offset: integer('the byte offset within the output of the attempt'),
     text: text('the output text'),
-    ...OF_ATTEMPT,
+    ...ATTEMPT_FIELDS,
   }),
   object({
     type: word(['gap'], 'a part of the output is missing'),
-    offset: whole('the byte offset of the gap'),
-    bytes: whole('the length of the gap'),
-    ...OF_ATTEMPT,
+    offset: integer('the byte offset of the gap'),
+    bytes: integer('the length of the gap'),
+    ...ATTEMPT_FIELDS,
   }),
   object({
     type: word(['execution-ended']),
     outcome: text('how the attempt ended'),
     reason: text('the reason; may be empty'),
-    exit_code: orNull(whole('the exit code of its process')),
+    exit_code: orNull(integer('the exit code of its process')),
     signal: orNull(text('the signal that terminated it')),
     result: anything('the returned result'),
-    ...OF_ATTEMPT,
+    ...ATTEMPT_FIELDS,
   }),
   object({
     type: word(['progress'], 'sent about once a second while progress changes'),
-    percent: orNull(whole('0 to 100; null if unknown')),
+    percent: orNull(integer('0 to 100; null if unknown')),
     text: text('a status message; may be empty'),
-    ...OF_ATTEMPT,
+    ...ATTEMPT_FIELDS,
   }),
 );
 

@@ -1,7 +1,7 @@
 /** Operation definitions for runs and executions. */
 import { anything, listOf } from '../../base/shape.ts';
 import {
-  logPlaces,
+  logOffsets,
   numberUpTo,
   oneOf,
   past,
@@ -14,18 +14,18 @@ import {
   yesOrNo,
 } from '../query-kinds.ts';
 import { pageOf } from './answers.ts';
-import { RUN_OF_JOB } from './job-answers.ts';
-import { BEGINNING, LABELS, ONE_RUN, type OperationRow, PAGE, param, WAITING } from './row.ts';
+import { JOB_WITH_RUN } from './job-answers.ts';
+import { LABELS, type OperationDefinition, OVERRIDE_PARAMS, PAGE, param, START_PARAMS, WAIT_PARAMS } from './row.ts';
 import {
   BATCH,
   EXECUTION,
   FAILURES,
-  HOOKED,
   LISTED_RUN,
   LOG_EVENT,
   MANY_RUNS,
   REPEATED_RUN,
   RUN,
+  WEBHOOK_RESULT,
   WHOLE_RUN,
 } from './run-answers.ts';
 
@@ -33,7 +33,7 @@ const OUTPUT_SIZE = {
   output_size_limit: param(wholeNumber, 'return only this many bytes from the end of each output'),
 };
 
-const WHICH_RUNS = {
+const RUN_FILTERS = {
   state: param(runStates, 'comma-separated run states'),
   since: param(past, 'active runs, and runs that finished since this time'),
   until: param(past, 'runs that finished by this time'),
@@ -62,7 +62,7 @@ export const RUN_OPERATIONS = {
     role: 'viewer',
     http: ['GET /v1/runs'],
     nats: 'run.list',
-    query: WHICH_RUNS,
+    query: RUN_FILTERS,
     answer: pageOf(LISTED_RUN),
     level: 4,
     isRead: true,
@@ -72,7 +72,7 @@ export const RUN_OPERATIONS = {
     role: 'operator',
     http: ['POST /v1/runs/again'],
     nats: 'run.again',
-    query: WHICH_RUNS,
+    query: RUN_FILTERS,
     answer: pageOf(REPEATED_RUN),
     status: 202,
     changes: 'runs',
@@ -105,8 +105,8 @@ export const RUN_OPERATIONS = {
     role: 'runner',
     http: ['POST /v1/runs/:id/stop'],
     nats: 'run.stop',
-    query: WAITING,
-    answer: RUN_OF_JOB,
+    query: WAIT_PARAMS,
+    answer: JOB_WITH_RUN,
     changes: 'runs',
     level: 3,
   },
@@ -117,7 +117,7 @@ export const RUN_OPERATIONS = {
     nats: 'run.logs',
     query: {
       follow: param(yesOrNo, '`true`: stream events until the run finishes'),
-      from: param(logPlaces, 'resume after the event with this ID'),
+      from: param(logOffsets, 'resume after the event with this ID'),
       node: param(plain, 'only the output from this node'),
     },
     answer: LOG_EVENT,
@@ -155,9 +155,9 @@ export const RUN_OPERATIONS = {
     role: 'operator',
     http: ['POST /v1/exec'],
     nats: 'run.exec',
-    query: BEGINNING,
-    fields: ONE_RUN,
-    answer: RUN_OF_JOB,
+    query: START_PARAMS,
+    fields: OVERRIDE_PARAMS,
+    answer: JOB_WITH_RUN,
     changes: 'runs',
     level: 4,
   },
@@ -173,7 +173,7 @@ export const RUN_OPERATIONS = {
       ),
     },
     body: anything('the payload of the run: any text or JSON of at most 64 KiB, or nothing'),
-    answer: HOOKED,
+    answer: WEBHOOK_RESULT,
     status: 202,
     changes: 'runs',
     level: 9,
@@ -209,4 +209,4 @@ export const RUN_OPERATIONS = {
     answer: listOf(EXECUTION),
     isRead: true,
   },
-} as const satisfies Record<string, OperationRow>;
+} as const satisfies Record<string, OperationDefinition>;

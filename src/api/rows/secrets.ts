@@ -1,7 +1,7 @@
 /** Operation definitions and response schemas for secrets. No operation returns a secret's value. */
-import { listOf, object, optional, text, time, type ValueOf, whole, yesNo } from '../../base/shape.ts';
+import { bool, integer, listOf, object, optional, text, time, type ValueOf } from '../../base/shape.ts';
 import { plain } from '../query-kinds.ts';
-import { type OperationRow, param } from './row.ts';
+import { type OperationDefinition, param } from './row.ts';
 
 export const SECRET = object(
   {
@@ -10,14 +10,14 @@ export const SECRET = object(
     modified_at: time('last update time'),
     by: optional(text('who last set it')),
     is_old_key: optional(
-      yesNo('whether it is encrypted with an earlier cluster key; `carillon secret rekey` re-encrypts it'),
+      bool('whether it is encrypted with an earlier cluster key; `carillon secret rekey` re-encrypts it'),
     ),
   },
   'Secret',
 );
 export type Secret = ValueOf<typeof SECRET>;
 
-export const REKEYED = object({ rekeyed: whole('the number of secrets re-encrypted') }, 'Rekeyed');
+export const REKEYED = object({ rekeyed: integer('the number of secrets re-encrypted') }, 'Rekeyed');
 
 export const SECRET_OPERATIONS = {
   secrets: {
@@ -57,4 +57,4 @@ export const SECRET_OPERATIONS = {
     changes: 'cluster',
     level: 8,
   },
-} as const satisfies Record<string, OperationRow>;
+} as const satisfies Record<string, OperationDefinition>;

@@ -2,6 +2,8 @@
 import {
   anything,
   as,
+  bool,
+  integer,
   listOf,
   mapOf,
   object,
@@ -10,10 +12,8 @@ import {
   text,
   time,
   type ValueOf,
-  whole,
-  yesNo,
 } from '../../base/shape.ts';
-import type { OperationRow } from './row.ts';
+import type { OperationDefinition } from './row.ts';
 import { PROGRESS } from './run-answers.ts';
 
 const RUN_OF_WORKER = object(
@@ -21,7 +21,7 @@ const RUN_OF_WORKER = object(
     execution: text('the execution ID of the attempt'),
     output: optional(text('output since the last request')),
     progress: optional(as(PROGRESS, 'its current status')),
-    ended: optional(yesNo('`true`: the attempt has finished, successfully unless `error` is set')),
+    ended: optional(bool('`true`: the attempt has finished, successfully unless `error` is set')),
     result: optional(anything('its result')),
     error: optional(text('a short failure reason')),
     retry: optional(anything('`false`: do not retry; a duration such as `5m`: the minimum delay before the retry')),
@@ -34,12 +34,12 @@ export const WORKER_CALL = object(
     worker: text('32 random lowercase hex digits, regenerated each time the worker starts'),
     jobs: listOf(text(), 'the names of the jobs that it handles'),
     name: optional(text('a display name; default: `worker`')),
-    slots: optional(whole('the maximum number of concurrent attempts; default: 1')),
+    slots: optional(integer('the maximum number of concurrent attempts; default: 1')),
     tags: optional(mapOf(text(), 'tags that jobs match, as for nodes; at most 100, and 8 KiB in total')),
     place: optional(orNull(text('the `place` from the last response; required with `runs`'))),
     runs: optional(listOf(RUN_OF_WORKER, 'all running attempts, and finished ones that no response has acknowledged')),
     wait: optional(text('the long-poll timeout; default and maximum: `10s`')),
-    leaving: optional(yesNo('`true`: the worker is shutting down and accepts no more work')),
+    leaving: optional(bool('`true`: the worker is shutting down and accepts no more work')),
   },
   'WorkerCall',
 );
@@ -50,8 +50,8 @@ const WORK = object(
     execution: text('the execution ID of the attempt'),
     run: text('its run'),
     job: text('the name of its job'),
-    attempt: whole('the attempt number, from 1 on each worker'),
-    fence: whole('a fencing token that increases with each attempt'),
+    attempt: integer('the attempt number, from 1 on each worker'),
+    fence: integer('a fencing token that increases with each attempt'),
     scheduled_at: orNull(time('the scheduled time of the run')),
     input: anything('the input from the job or the run, or null'),
     parents: listOf(
@@ -63,8 +63,8 @@ const WORK = object(
       }),
       'the parent runs, with their results',
     ),
-    timeout_ms: orNull(whole('the time limit of the attempt')),
-    again: yesNo(
+    timeout_ms: orNull(integer('the time limit of the attempt')),
+    again: bool(
       '`true`: the attempt is retried elsewhere if the worker is lost, so it must stop when its lease expires',
     ),
   },
@@ -77,7 +77,7 @@ export const WORKER_ANSWER = object(
     start: listOf(WORK, 'attempts to start, unless already started: a response may be repeated'),
     stop: listOf(text(), 'attempts to cancel'),
     done: listOf(text(), 'finished attempts that are acknowledged and need not be reported again'),
-    valid_ms: whole(
+    valid_ms: integer(
       'the lease, counted from when the request was sent; once it expires, start nothing from this response and stop attempts marked `again`',
     ),
   },
@@ -96,4 +96,4 @@ export const WORKER_OPERATIONS = {
     changes: 'runs',
     level: 9,
   },
-} as const satisfies Record<string, OperationRow>;
+} as const satisfies Record<string, OperationDefinition>;

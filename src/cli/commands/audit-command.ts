@@ -3,10 +3,18 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import type { Audited, AuditPage } from '../../api/rows/audit-answers.ts';
 import { parseReply } from '../../client/client.ts';
-import { askPages } from '../../client/pages.ts';
+import { fetchPages } from '../../client/pages.ts';
 import { patient } from '../../client/patience.ts';
-import { acts, type ClientFlags, given, noteMore, type Session, textOf, wholeNumber } from './client-command.ts';
-import { changesText, pastTime, shownTime, table, when } from './output.ts';
+import {
+  type ClientFlags,
+  cellText,
+  definedFields,
+  noteMore,
+  type Session,
+  sessionAction,
+  wholeNumber,
+} from './client-command.ts';
+import { changesText, formatTime, pastTime, relativeTime, table } from './output.ts';
 
 interface AuditFlags extends ClientFlags {
   readonly since?: string;
@@ -39,12 +47,12 @@ export function auditCommand(): Command {
       'after',
       '\nExamples:\n  carillon audit --job backup --since 7d\n  carillon audit --by ann --json > ann.jsonl\n  carillon audit --follow',
     );
-  acts<AuditFlags>(audit, async (session, flags) => {
+  sessionAction<AuditFlags>(audit, async (session, flags) => {
     const query = queryOf(flags);
     if (flags.follow === true) return follow(session, query, wholeNumber('--limit', flags.limit ?? LIMIT));
     const limit = wholeNumber('--limit', flags.limit ?? LIMIT);
     const { items, next } = await ask(session, query, limit);
-    session.print(session.isJson ? linesOf(items) : auditTable(items, Date.now()));
+    session.print(session.isJson ? jsonLines(items) : auditTable(items, Date.now()));
     if (next !== null) noteMore(session, 'there may be more: --limit shows them', flags.limit);
     return 0;
   });
@@ -52,7 +60,7 @@ export function auditCommand(): Command {
 }
 
 function queryOf({ since, until, job, by, operation, refused }: AuditFlags): Query {
-  return given({
+  return definedFields({
     since: since && pastTime('--since', since),
     until: until && pastTime('--until', until),
     job,
@@ -63,62 +71,62 @@ function queryOf({ since, until, job, by, operation, refused }: AuditFlags): Que
 }
 
 async function ask(session: Session, query: Query, limit: number) {
-  const page = await askPages(session, { operation: 'audit', query }, limit);
+  const page = await fetchPages(session, { operation: 'audit', query }, limit);
   return { next: page.next, items: page.items as readonly unknown[] as readonly Audited[] };
 }
 
 /** Polls until Ctrl-C, retrying across server restarts. */
 async function follow(session: Session, query: Query, first: number): Promise<number> {
   const asking = { ...session, ask: patient(session.ask, session.patience) };
-  let { items, newest } = await pageOf(asking, { ...query, limit: String(first) });
+  let { items, newest } = await fetchPage(asking, { ...query, limit: String(first) });
   for (;;) {
-    session.print(session.isJson ? linesOf(items.toReversed()) : items.toReversed().map(lineOf).join(''));
+    session.print(session.isJson ? jsonLines(items.toReversed()) : items.toReversed().map(lineOf).join(''));
     await pause(POLL_MS);
-    ({ items, newest } = await newsOf(asking, query, newest));
+    ({ items, newest } = await entriesAfter(asking, query, newest));
   }
 }
 
 /** Fetches all entries after the given one, across pages. */
-async function newsOf(
+async function entriesAfter(
   session: Pick<Session, 'ask'>,
   query: Query,
   after: string,
 ): Promise<Pick<AuditPage, 'items' | 'newest'>> {
-  const first = await pageOf(session, { ...query, after });
+  const first = await fetchPage(session, { ...query, after });
   const items = [...first.items];
   for (let { next } = first; next !== null; ) {
-    const page = await pageOf(session, { ...query, after, cursor: next });
+    const page = await fetchPage(session, { ...query, after, cursor: next });
     items.push(...page.items);
     next = page.next;
   }
   return { items, newest: first.newest };
 }
 
-async function pageOf({ ask }: Pick<Session, 'ask'>, query: Query): Promise<AuditPage> {
+async function fetchPage({ ask }: Pick<Session, 'ask'>, query: Query): Promise<AuditPage> {
   return parseReply(await ask({ operation: 'audit', query })) as unknown as AuditPage;
 }
 
-function linesOf(items: readonly Audited[]): string {
+function jsonLines(items: readonly Audited[]): string {
   return items.map((item) => `${JSON.stringify(item)}\n`).join('');
 }
 
 function auditTable(items: readonly Audited[], nowMs: number): string {
-  const rows = items.map((item) => [when(item.at, nowMs), ...cellsOf(item)]);
+  const rows = items.map((item) => [relativeTime(item.at, nowMs), ...cellsOf(item)]);
   return table(['TIME', 'BY', 'OPERATION', 'ABOUT', 'CHANGES'], rows, 'nothing was changed, run by hand or refused');
 }
 
 function lineOf(item: Audited): string {
   const [by, operation, about, changes] = cellsOf(item);
-  return `${shownTime(Date.parse(item.at))}  ${[`${by}:`, operation, about, changes].filter((cell) => cell !== '-').join(' ')}\n`;
+  return `${formatTime(Date.parse(item.at))}  ${[`${by}:`, operation, about, changes].filter((cell) => cell !== '-').join(' ')}\n`;
 }
 
 function cellsOf({ by, operation, about, run, changes, refused, count }: Audited): readonly string[] {
   const isNew = operation === 'put' && changes === undefined && refused !== true;
   const what = count === undefined ? operation : `${count} more calls`;
   return [
-    textOf(by),
+    cellText(by),
     `${what}${refused === true ? ', refused' : ''}`,
-    textOf(about),
-    run ?? (isNew ? 'new' : textOf(changesText(changes))),
+    cellText(about),
+    run ?? (isNew ? 'new' : cellText(changesText(changes))),
   ];
 }

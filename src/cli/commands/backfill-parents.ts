@@ -1,14 +1,14 @@
 /** Orders a backfill of several jobs so that parents run first, because backfill runs do not wait for them. */
 import type { MissedLine } from '../../api/rows/job-answers.ts';
 import { CodedError } from '../../base/errors.ts';
-import { isOfOneRequest, parseItems, parseReply } from '../../client/client.ts';
-import { lookUntilEnded } from '../../client/run-end.ts';
+import { isRequestError, parseItems, parseReply } from '../../client/client.ts';
+import { pollUntilFinished } from '../../client/run-end.ts';
 import { parentsIn } from '../../jobs/parents-first.ts';
-import { wishFor } from './backfill-runs.ts';
-import { type Session, textOf } from './client-command.ts';
-import { type MissedFlags, missedLines } from './missed-lines.ts';
+import { queryFor } from './backfill-runs.ts';
+import { cellText, type Session } from './client-command.ts';
+import { fetchMissed, type MissedFlags } from './missed-lines.ts';
 
-type Asking = Pick<Session, 'ask' | 'note'>;
+type Requester = Pick<Session, 'ask' | 'note'>;
 
 /**
  * Groups jobs into waves that can be backfilled in parallel. A parent's run triggers its children, which may leave them
@@ -32,24 +32,28 @@ function* parentsBeforeChildren(lines: readonly MissedLine[]): Generator<readonl
 }
 
 /** Waits for upstream runs to finish, then returns the job's dependencies that are still unmet. */
-export async function stillLacking(session: Asking, line: MissedLine, flags: MissedFlags): Promise<readonly string[]> {
+export async function unmetParents(
+  session: Requester,
+  line: MissedLine,
+  flags: MissedFlags,
+): Promise<readonly string[]> {
   if (line.lacking_parents.length === 0) return [];
-  await untilChainsEnded(session, line.lacking_parents, new Set());
-  const [now] = await missedLines(session, wishFor(line, flags), { limit: '1', consistent: 'true' });
+  await waitForAncestors(session, line.lacking_parents, new Set());
+  const [now] = await fetchMissed(session, queryFor(line, flags), { limit: '1', consistent: 'true' });
   return now?.lacking_parents ?? [];
 }
 
 /** Waits for ancestors first, because each finished run triggers the next. */
-async function untilChainsEnded(session: Asking, names: readonly string[], seen: Set<string>): Promise<void> {
+async function waitForAncestors(session: Requester, names: readonly string[], seen: Set<string>): Promise<void> {
   for (const name of names) {
     if (seen.has(name)) continue;
     seen.add(name);
     try {
-      await untilChainsEnded(session, parentsIn(parseReply(await session.ask({ operation: 'get', name }))), seen);
-      await untilChildEnded(session, name);
+      await waitForAncestors(session, parentsIn(parseReply(await session.ask({ operation: 'get', name }))), seen);
+      await waitForChildRun(session, name);
     } catch (error) {
       // The job or its run was deleted, or the token cannot access it.
-      if (!(error instanceof CodedError && isOfOneRequest(error))) throw error;
+      if (!(error instanceof CodedError && isRequestError(error))) throw error;
     }
   }
 }
@@ -60,17 +64,17 @@ const RUNS_MAX = 100;
 const PENDING_MS_MAX = 30_000;
 
 /** Waits for the job's newest active run that a parent triggered. */
-async function untilChildEnded(session: Asking, name: string): Promise<void> {
+async function waitForChildRun(session: Requester, name: string): Promise<void> {
   const query = { _end: String(RUNS_MAX), consistent: 'true' };
   const runs = parseItems(await session.ask({ operation: 'runs', name, query }));
   const open = runs.find(({ cause, state }) => cause === 'parent' && (state === 'pending' || state === 'running'));
   if (open === undefined) return;
-  const id = textOf(open['id']);
+  const id = cellText(open['id']);
   session.note(`waiting for run ${id} of job ${name}, which a parent triggered`);
-  while ((await lookUntilEnded(session, id, PENDING_MS_MAX)).run.state === 'running');
+  while ((await pollUntilFinished(session, id, PENDING_MS_MAX)).run.state === 'running');
 }
 
-export function lackText(name: string, parents: readonly string[]): string {
+export function unmetParentsText(name: string, parents: readonly string[]): string {
   const [have, once] = parents.length === 1 ? ['has', 'once it has'] : ['have', 'once they have'];
   const lack = `${parents.join(' and ')} ${have} not finished as the job requires (after)`;
   return `job ${name} is skipped because ${lack}: repeat the command ${once}, or backfill the job by name`;

@@ -3,18 +3,18 @@
  * each, oldest first.
  */
 import type { MissedLine } from '../../api/rows/job-answers.ts';
-import { counted } from '../../base/counted.ts';
+import { pluralize } from '../../base/counted.ts';
 import { CodedError } from '../../base/errors.ts';
 import { parseReply } from '../../client/client.ts';
-import { lookUntilEnded } from '../../client/run-end.ts';
+import { pollUntilFinished } from '../../client/run-end.ts';
 import type { Document, Session } from './client-command.ts';
-import type { RunAnswer } from './ended-run.ts';
-import { type MissedFlags, type MissedWish, missedLines } from './missed-lines.ts';
+import type { RunResponse } from './ended-run.ts';
+import { fetchMissed, type MissedFlags, type MissedQuery } from './missed-lines.ts';
 
 /** Most runs finish within the first request. */
 const FIRST_WAIT = '5s';
 
-export interface Filled {
+export interface BackfillRun {
   readonly time: string;
   readonly run: string;
   readonly state: string;
@@ -28,17 +28,17 @@ export interface Outcome {
 }
 
 /** Runs the job for each time, and reports each run when it finishes. */
-export async function fillTimes(
+export async function backfillTimes(
   session: Session,
   name: string,
   times: readonly string[],
-  { parallel, onFinished }: { readonly parallel: number; onFinished(filled: Filled): void },
+  { parallel, onFinished }: { readonly parallel: number; onFinished(filled: BackfillRun): void },
 ): Promise<Outcome> {
-  const beganMs = Date.now();
+  const startedMs = Date.now();
   const counts = { succeeded: 0, failed: 0, left: times.length };
   let isPaused = false;
   const next = times.values();
-  const lane = async (): Promise<void> => {
+  const worker = async (): Promise<void> => {
     while (!isPaused) {
       const { value: time } = next.next();
       if (time === undefined) return;
@@ -47,29 +47,29 @@ export async function fillTimes(
       counts[filled.state === 'succeeded' ? 'succeeded' : 'failed'] += 1;
       onFinished({ time, ...filled });
       // A pause that predates the backfill is ignored; a later one stops it.
-      isPaused ||= Date.parse(String((job['paused'] as Document | null | undefined)?.['since'])) > beganMs;
+      isPaused ||= Date.parse(String((job['paused'] as Document | null | undefined)?.['since'])) > startedMs;
     }
   };
-  await Promise.all(Array.from({ length: parallel }, lane));
+  await Promise.all(Array.from({ length: parallel }, worker));
   return counts;
 }
 
-export function leftText(name: string, left: number): string {
-  return `job ${name} was paused meanwhile, with ${counted(left, 'time')} left: repeat the command to continue`;
+export function pausedText(name: string, left: number): string {
+  return `job ${name} was paused meanwhile, with ${pluralize(left, 'time')} left: repeat the command to continue`;
 }
 
 async function runFor(session: Session, name: string, time: string) {
   const body = JSON.stringify({ scheduled_at: time });
   // Wait in this request: concurrent runs could evict the run (`keep_runs`) before a second one sees its result.
   const job = parseReply(await session.ask({ operation: 'run', name, body, query: { timeout: FIRST_WAIT } }));
-  const { id, ...run } = job['run'] as RunAnswer;
-  const state = run.executions === undefined ? await endOf(session, id) : run.state;
+  const { id, ...run } = job['run'] as RunResponse;
+  const state = run.executions === undefined ? await finalState(session, id) : run.state;
   return { job, run: id, state };
 }
 
-async function endOf(session: Session, id: string): Promise<string> {
+async function finalState(session: Session, id: string): Promise<string> {
   try {
-    return (await lookUntilEnded(session, id, Number.POSITIVE_INFINITY)).run.state;
+    return (await pollUntilFinished(session, id, Number.POSITIVE_INFINITY)).run.state;
   } catch (cause) {
     // The run finished between two polls and has already been evicted.
     if (cause instanceof CodedError && cause.code === 'not-found') return 'unknown';
@@ -80,9 +80,9 @@ async function endOf(session: Session, id: string): Promise<string> {
 export const TIMES_MAX = 10_000;
 /** Page size. */
 const PREVIEW_MAX = 100;
-const NAMED_MAX = 1_000;
+const TIMES_PAGE_MAX = 1_000;
 
-export interface Stretch {
+export interface Period {
   readonly fromMs: number;
   readonly toMs: number;
 }
@@ -94,11 +94,11 @@ export async function recordedTimes(
   flags: MissedFlags,
 ): Promise<readonly string[]> {
   const { job: name, count, last } = whole;
-  mustNotBeTooMany(count, `${name} has`);
+  checkTimesLimit(count, `${name} has`);
   const times: string[] = [];
   for (let toMs = Date.parse(String(last)); times.length < count; toMs = Date.parse(times.at(-1) as string) - 1) {
-    const wish = { ...wishFor(whole, flags), to: String(toMs) };
-    const [line] = await missedLines(session, wish, { times: String(NAMED_MAX), limit: '1' });
+    const missedQuery = { ...queryFor(whole, flags), to: String(toMs) };
+    const [line] = await fetchMissed(session, missedQuery, { times: String(TIMES_PAGE_MAX), limit: '1' });
     // A concurrent backfill may have run the rest.
     if (line === undefined || line.times.length === 0) break;
     times.push(...line.times);
@@ -107,11 +107,11 @@ export async function recordedTimes(
 }
 
 /** Builds the query for exactly the period of a summary. */
-export function wishFor({ job: name, first, last }: MissedLine, flags: MissedFlags): MissedWish {
+export function queryFor({ job: name, first, last }: MissedLine, flags: MissedFlags): MissedQuery {
   return { ...flags, name, from: String(Date.parse(String(first))), to: String(Date.parse(String(last))) };
 }
 
-export function mustNotBeTooMany(count: number, whose: string): void {
+export function checkTimesLimit(count: number, whose: string): void {
   if (count <= TIMES_MAX) return;
   const advice = 'use --from and --to to backfill a shorter period at a time';
   throw new CodedError(
@@ -121,10 +121,10 @@ export function mustNotBeTooMany(count: number, whose: string): void {
 }
 
 /** Lists the times of the job's current schedule within a period, oldest first. */
-export async function namedTimes(
+export async function scheduledTimes(
   { ask }: Session,
   name: string,
-  { fromMs, toMs }: Stretch,
+  { fromMs, toMs }: Period,
 ): Promise<readonly string[]> {
   const times: string[] = [];
   for (let afterMs = fromMs - 1; ; ) {

@@ -8,13 +8,13 @@ import { BackupContents } from '../../backup/contents.ts';
 import { readBackup } from '../../backup/read-backup.ts';
 import { openStore } from '../../backup/system-backup-bytes.ts';
 import { isS3 } from '../../backup/system-s3-store.ts';
-import { writeWhole } from '../../backup/system-whole-file.ts';
+import { writeFileAtomically } from '../../backup/system-whole-file.ts';
 import { CodedError } from '../../base/errors.ts';
 import type { ClientFile } from '../../client/client.ts';
 import { writeInstant } from '../../jobs/instant.ts';
-import { exitOnMistake, INTERRUPTED, TERMINATED } from '../exit-codes.ts';
+import { exitOnUsageError, INTERRUPTED, TERMINATED } from '../exit-codes.ts';
 import { contentsJson, contentsText, jobsText, listText, Progress } from './backup-text.ts';
-import { acts, type ClientFlags, fail, given, type Session } from './client-command.ts';
+import { type ClientFlags, definedFields, fail, type Session, sessionAction } from './client-command.ts';
 
 interface BackupFlags extends ClientFlags {
   readonly jobsOnly?: boolean;
@@ -35,12 +35,12 @@ export function backupCommand(): Command {
       'include full job output, for reading from the file; a restore keeps only the last 4 KiB of each',
     )
     .option('--force', 'overwrite an existing file')
-    .exitOverride(exitOnMistake)
+    .exitOverride(exitOnUsageError)
     .addHelpText(
       'after',
       '\nExamples:\n  carillon backup /backups/\n  carillon backup - | ssh store "cat > prod.jsonl.gz"',
     );
-  acts<BackupFlags>(backup, (session, flags, file = '') => takeBackup(session, flags, file));
+  sessionAction<BackupFlags>(backup, (session, flags, file = '') => takeBackup(session, flags, file));
   backup.addCommand(showCommand());
   backup.addCommand(listCommand());
   return backup;
@@ -53,16 +53,16 @@ async function takeBackup(session: Session, flags: BackupFlags, target: string):
   if (isS3(target))
     throw new CodedError('invalid', `${target}: this command writes files; servers write to S3 with --backup-dir`);
   // Fail before the servers do any work.
-  mustBeFree(target, flags);
+  checkTarget(target, flags);
   const fields = { jobs_only: flags.jobsOnly?.toString(), outputs: flags.outputs?.toString() };
-  const file = await client.download({ operation: 'backup', query: given(fields) });
+  const file = await client.download({ operation: 'backup', query: definedFields(fields) });
   const warning = file.header('Carillon-Warning');
   if (warning !== undefined) session.warn(warning);
   const contents = new BackupContents();
   const progress = new Progress(process.stderr.isTTY && !isJson);
   const copy = async (write: (bytes: Uint8Array) => Promise<void>): Promise<void> => {
     try {
-      for await (const items of readBackup(copying(file.bytes, write, progress))) {
+      for await (const items of readBackup(tee(file.bytes, write, progress))) {
         contents.add(items);
         progress.show(contents.rows);
       }
@@ -78,9 +78,9 @@ async function takeBackup(session: Session, flags: BackupFlags, target: string):
   // The default signal handlers skip exit hooks, and would leave a partial file behind.
   process.once('SIGINT', () => process.exit(INTERRUPTED));
   process.once('SIGTERM', () => process.exit(TERMINATED));
-  const path = isDirectory(target) ? join(target, nameOf(file)) : target;
-  mustBeFree(path, flags);
-  await writeWhole(path, copy).catch((cause: NodeJS.ErrnoException) => {
+  const path = isDirectory(target) ? join(target, suggestedName(file)) : target;
+  checkTarget(path, flags);
+  await writeFileAtomically(path, copy).catch((cause: NodeJS.ErrnoException) => {
     if (cause instanceof CodedError || cause.syscall === undefined) throw cause;
     const why = cause.code === 'ENOENT' ? 'there is no such directory' : cause.message;
     throw new CodedError('invalid', `${path} cannot be written: ${why}`, { cause });
@@ -91,7 +91,7 @@ async function takeBackup(session: Session, flags: BackupFlags, target: string):
 }
 
 /** Writes each chunk as it passes through to the validating reader. */
-async function* copying(
+async function* tee(
   bytes: AsyncIterable<Uint8Array>,
   write: (bytes: Uint8Array) => Promise<void>,
   progress: Progress,
@@ -109,7 +109,7 @@ function writeOut(bytes: Uint8Array): Promise<void> {
   });
 }
 
-function mustBeFree(path: string, { force = false }: BackupFlags): void {
+function checkTarget(path: string, { force = false }: BackupFlags): void {
   if (path === '-' || !existsSync(path) || isDirectory(path)) return;
   if (!statSync(path).isFile())
     throw new CodedError('invalid', `${path} is not a regular file: use - for standard output`);
@@ -121,7 +121,7 @@ function isDirectory(path: string): boolean {
 }
 
 /** Returns the file name that the server suggests, provided it matches our pattern. */
-function nameOf({ header }: ClientFile): string {
+function suggestedName({ header }: ClientFile): string {
   const name = /filename="([\w-]+\.jsonl\.gz)"/.exec(header('Content-Disposition') ?? '')?.[1];
   if (name === undefined) throw new CodedError('invalid', 'the server did not suggest a file name: specify one');
   return name;
@@ -133,7 +133,7 @@ function showCommand(): Command {
     .description('verify a backup and summarize its contents')
     .argument('<file>', 'backup file, s3://BUCKET/KEY, or - for standard input')
     .option('--jobs', 'also list its jobs');
-  return reads(show, async (file, flags: { readonly jobs?: boolean }) => {
+  return offlineAction(show, async (file, flags: { readonly jobs?: boolean }) => {
     const contents = new BackupContents({ listsJobs: flags.jobs === true });
     for await (const items of readBackupFile(file)) contents.add(items);
     return { json: contentsJson(contents), text: `${contentsText(contents)}${jobsText(contents)}` };
@@ -144,7 +144,7 @@ function listCommand(): Command {
   const list = new Command('list')
     .description('list scheduled backups, newest first')
     .argument('<place>', "the servers' --backup-dir: a directory or s3://BUCKET/PREFIX");
-  return reads(list, async (place) => {
+  return offlineAction(list, async (place) => {
     if (!isS3(place) && !existsSync(place)) throw new CodedError('invalid', `${place}: there is no such directory`);
     const store = openStore(place);
     const found = (await store.list('carillon-')).flatMap(({ name, bytes }) => {
@@ -158,11 +158,11 @@ function listCommand(): Command {
 }
 
 /** Reads global options too, because the parent `backup` command consumes `--json`. */
-function reads<Flags extends object>(
+function offlineAction<Flags extends object>(
   command: Command,
   read: (from: string, flags: Flags) => Promise<{ readonly json: object; readonly text: string }>,
 ): Command {
-  command.option('--json', 'print the result as JSON').exitOverride(exitOnMistake);
+  command.option('--json', 'print the result as JSON').exitOverride(exitOnUsageError);
   return command.action(async (from: string) => {
     const flags = command.optsWithGlobals<Flags & { readonly json?: boolean }>();
     try {

@@ -1,32 +1,32 @@
 /** Formats a backup's contents and the list of backups, as text and as JSON. */
 import type { BackupContents } from '../../backup/contents.ts';
 import { writeInstant } from '../../jobs/instant.ts';
-import { table, when } from './output.ts';
+import { relativeTime, table } from './output.ts';
 
 export function contentsText({ head, counts, missing }: BackupContents): string {
   if (head === undefined) return '';
   const { jobs, runs, limits, pauses, tokens, secrets, outputs, missingOutputs } = counts;
   const rest = { 'shared limit': limits, pause: pauses, token: tokens, secret: secrets };
-  const held = [
-    some(jobs, 'job'),
-    ...(head.isJobsOnly ? [] : [some(runs, 'run')]),
-    ...Object.entries(rest).flatMap(([noun, count]) => (count === 0 ? [] : [some(count, noun)])),
+  const contained = [
+    plural(jobs, 'job'),
+    ...(head.isJobsOnly ? [] : [plural(runs, 'run')]),
+    ...Object.entries(rest).flatMap(([noun, count]) => (count === 0 ? [] : [plural(count, noun)])),
   ];
   const more = missingOutputs > missing.length ? ` and ${missingOutputs - missing.length} more` : '';
   const rows = [
     ['cluster', `${head.cluster} (${head.uuid})`],
-    ['time', when(writeInstant(head.loggedMs), Date.now())],
+    ['time', relativeTime(writeInstant(head.loggedMs), Date.now())],
     ['entry', `${head.index}, at feature level ${head.featureLevel}`],
     ['written by', `carillon ${head.version}`],
-    ['holds', `${held.join(', ')}${head.isJobsOnly ? '; jobs only' : ''}`],
-    ...(head.isJobsOnly ? [] : [['outputs', head.hasOutputs ? some(outputs, 'long output') : LEFT_OUT]]),
-    ...(missingOutputs > 0 ? [['not found', `${some(missingOutputs, 'output')}: ${missing.join(', ')}${more}`]] : []),
+    ['holds', `${contained.join(', ')}${head.isJobsOnly ? '; jobs only' : ''}`],
+    ...(head.isJobsOnly ? [] : [['outputs', head.hasOutputs ? plural(outputs, 'long output') : OUTPUTS_OMITTED]]),
+    ...(missingOutputs > 0 ? [['not found', `${plural(missingOutputs, 'output')}: ${missing.join(', ')}${more}`]] : []),
   ];
   const width = Math.max(...rows.map(([name = '']) => name.length));
   return rows.map(([name = '', text]) => `${name.padEnd(width)}  ${text}\n`).join('');
 }
 
-const LEFT_OUT = 'the last 4 KiB of each; carillon backup --outputs adds whole ones, to read them from the file';
+const OUTPUTS_OMITTED = 'the last 4 KiB of each; carillon backup --outputs adds whole ones, to read them from the file';
 
 export function jobsText({ jobs }: BackupContents): string {
   if (jobs === undefined) return '';
@@ -40,7 +40,7 @@ export function listText(
 ): string {
   const rows = found.map(({ file, cluster, atMs, bytes }) => [
     cluster,
-    when(writeInstant(atMs), Date.now()),
+    relativeTime(writeInstant(atMs), Date.now()),
     megabytes(bytes),
     file,
   ]);
@@ -68,7 +68,7 @@ export function contentsJson(contents: BackupContents, more: object = {}): objec
   };
 }
 
-function some(count: number, noun: string): string {
+function plural(count: number, noun: string): string {
   return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
 }
 
@@ -87,7 +87,7 @@ export class Progress {
   show(rows: number): void {
     if (!this.#isShown || performance.now() - this.#shownMs < SHOWN_EVERY_MS) return;
     this.#shownMs = performance.now();
-    process.stderr.write(`\r${some(rows, 'row')}, ${megabytes(this.bytes)} `);
+    process.stderr.write(`\r${plural(rows, 'row')}, ${megabytes(this.bytes)} `);
   }
 
   end(): void {

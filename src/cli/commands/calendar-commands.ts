@@ -1,14 +1,14 @@
 /** `carillon calendar`: manages calendars, the days and hours on which jobs do not run. */
 import type { Command } from 'commander';
-import { counted } from '../../base/counted.ts';
+import { pluralize } from '../../base/counted.ts';
 import { type ClientReply, parseItems, parseReply } from '../../client/client.ts';
-import { acts, asks, clientGroup, textOf } from './client-command.ts';
+import { cellText, clientGroup, requestAction, sessionAction } from './client-command.ts';
 import { readClosures } from './closures-file.ts';
 import { table } from './output.ts';
 
 export function calendarCommands(): Command {
   const calendar = clientGroup('calendar', 'manage calendars: days and hours on which jobs do not run');
-  acts(
+  sessionAction(
     calendar
       .command('put')
       .description('create or replace a calendar from an iCalendar file or a list of closed days and hours')
@@ -25,13 +25,13 @@ export function calendarCommands(): Command {
     async ({ ask, isJson, print }, _flags, name = '', file = '-') => {
       const { closed, until } = await readClosures(file);
       const reply = await ask({ operation: 'calendar-put', name, body: JSON.stringify({ closed }) });
-      const extent = until === undefined ? '' : `, with ${counted(closed.length, 'closure')} until ${until}`;
+      const extent = until === undefined ? '' : `, with ${pluralize(closed.length, 'closure')} until ${until}`;
       print(isJson ? `${reply.text}\n` : `${name} is set${extent}: jobs refer to it in calendars\n`);
       return 0;
     },
   );
-  asks(calendar.command('list').description('list calendars'), () => ({ operation: 'calendars' }), listText);
-  asks(
+  requestAction(calendar.command('list').description('list calendars'), () => ({ operation: 'calendars' }), listText);
+  requestAction(
     calendar
       .command('show')
       .description('show the closed days and hours of a calendar')
@@ -39,7 +39,7 @@ export function calendarCommands(): Command {
     (_flags, name) => ({ operation: 'calendar', name }),
     (reply) => (parseReply(reply)['closed'] as string[]).map((line) => `${line}\n`).join(''),
   );
-  asks(
+  requestAction(
     calendar.command('delete').description('delete calendars that no job uses').argument('<name...>', 'calendar names'),
     (_flags, name) => ({ operation: 'calendar-delete', name }),
     (_reply, _session, name) => `${name} is deleted\n`,
@@ -49,10 +49,10 @@ export function calendarCommands(): Command {
 
 function listText(reply: ClientReply): string {
   const rows = parseItems(reply).map((calendar) => [
-    textOf(calendar['name']),
+    cellText(calendar['name']),
     String((calendar['closed'] as unknown[]).length),
-    textOf(calendar['modified_at']),
-    textOf(calendar['by']),
+    cellText(calendar['modified_at']),
+    cellText(calendar['by']),
   ]);
   return rows.length === 0 ? 'there are no calendars\n' : table(['NAME', 'LINES', 'CHANGED', 'BY'], rows, '');
 }

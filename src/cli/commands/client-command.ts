@@ -6,24 +6,24 @@ import { type JsonOut, writeJson } from '../../api/json-text.ts';
 import { CodedError } from '../../base/errors.ts';
 import { decodeText } from '../../base/text.ts';
 import {
-  type Ask,
-  accepted,
   type Client,
   type ClientCall,
   type ClientReply,
-  isOfOneRequest,
+  isRequestError,
   type OptionNames,
+  type SendRequest,
+  throwIfError,
   warningOf,
 } from '../../client/client.ts';
 import { openClient } from '../../client/open-client.ts';
-import { Patience } from '../../client/patience.ts';
-import { withoutSecrets } from '../../client/shown-address.ts';
+import { RetryPolicy } from '../../client/patience.ts';
+import { redactUrl } from '../../client/shown-address.ts';
 import { writeInstant } from '../../jobs/instant.ts';
 import { type Staleness, stalenessText } from '../../jobs/staleness.ts';
-import { CLIENT_FAILED, exitOnMistake } from '../exit-codes.ts';
-import { withMeantJob } from './meant-name.ts';
-import { type Address, URL_DEFAULT, whereOf, withScheme } from './shown-address.ts';
-import { createVoice, type Voice } from './voice.ts';
+import { CLIENT_FAILED, exitOnUsageError } from '../exit-codes.ts';
+import { withSuggestion } from './meant-name.ts';
+import { type Address, connectionFlags, URL_DEFAULT, withScheme } from './shown-address.ts';
+import { createReporter, type Reporter } from './voice.ts';
 
 /** A JSON object in a request or response, such as a job. */
 export type Document = Readonly<Record<string, unknown>>;
@@ -34,7 +34,7 @@ export interface ClientFlags extends Address {
 
 /** Creates a command group such as `job`, whose usage errors also exit with status 125. */
 export function clientGroup(name: string, description: string): Command {
-  return new Command(name).description(description).exitOverride(exitOnMistake);
+  return new Command(name).description(description).exitOverride(exitOnUsageError);
 }
 
 export function withClientFlags(command: Command): Command {
@@ -50,14 +50,14 @@ export function withClientFlags(command: Command): Command {
 }
 
 /** A command's connection and output. Notes go to stderr, so that scripts can parse stdout. */
-export interface Session extends Voice {
+export interface Session extends Reporter {
   readonly client: Client;
   readonly isJson: boolean;
   /** The connection flags to append to a suggested command. */
   readonly where: string;
-  readonly patience: Patience;
+  readonly patience: RetryPolicy;
   /** Sends a request, throws if it is rejected, and prints any warning prefixed with the subject. */
-  readonly ask: Ask;
+  readonly ask: SendRequest;
   print(text: string): void;
 }
 
@@ -76,41 +76,43 @@ const USER_AGENT = 'carillon';
 
 /** Connects and runs an action, whose result is the exit code. Errors are printed and exit with status 125. */
 export async function withSession(flags: ClientFlags, action: (session: Session) => Promise<number>): Promise<void> {
-  for (const stream of [process.stdout, process.stderr]) stream.on('error', bearClosedOutput);
+  for (const stream of [process.stdout, process.stderr]) stream.on('error', ignoreClosedPipe);
   const isJson = flags.json === true;
-  const voice = createVoice(isJson);
-  const where = whereOf(flags);
+  const reporter = createReporter(isJson);
+  const where = connectionFlags(flags);
   const end = new AbortController();
-  const patience = new Patience({ note: voice.note, signal: end.signal });
+  const patience = new RetryPolicy({ note: reporter.note, signal: end.signal });
   let client: Client | undefined;
   let isWarned = false;
   const onStale = (staleness: Staleness): void => {
-    if (!isWarned) voice.warn(stalenessText(staleness, writeInstant));
+    if (!isWarned) reporter.warn(stalenessText(staleness, writeInstant));
     isWarned = true;
   };
   try {
-    const own = { names: NAMES, note: voice.note, onStale, userAgent: USER_AGENT, caller: ownName() };
+    const own = { names: NAMES, note: reporter.note, onStale, userAgent: USER_AGENT, caller: callerName() };
     client = await openClient({ ...readOptions(flags), ...own });
     const open = client;
     process.exitCode = await action({
-      ...voice,
+      ...reporter,
       client,
       isJson,
       where,
       patience,
       async ask(call, subject) {
-        const slow = WAITING.has(call.operation) ? undefined : setTimeout(tellSlow, SILENT_MS, open.url, voice);
-        const reply = accepted(await open.call(call).finally(() => clearTimeout(slow)), open, where);
+        const slow = BLOCKING_OPERATIONS.has(call.operation)
+          ? undefined
+          : setTimeout(noteSlow, SLOW_NOTE_MS, open.url, reporter);
+        const reply = throwIfError(await open.call(call).finally(() => clearTimeout(slow)), open, where);
         const warning = warningOf(reply);
         const about = subject === undefined ? '' : `${subject}: `;
-        if (warning !== undefined) voice.warn(`${about}${warning}`);
+        if (warning !== undefined) reporter.warn(`${about}${warning}`);
         return reply;
       },
       print: (text) => void process.stdout.write(text),
     });
   } catch (error) {
     // With --json, keep the server's message unchanged.
-    fail(isJson || client === undefined ? error : await withMeantJob(error, { client, where }), flags);
+    fail(isJson || client === undefined ? error : await withSuggestion(error, { client, where }), flags);
   } finally {
     end.abort();
     await client?.close();
@@ -118,16 +120,16 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
 }
 
 /** Print a note after this long without a response. A busy or starting node can be this slow. */
-const SILENT_MS = 5_000;
+const SLOW_NOTE_MS = 5_000;
 /** These operations block until a run finishes, and print their own notes. */
-const WAITING: ReadonlySet<string> = new Set(['run', 'run-get', 'run-stop', 'exec', 'batch']);
+const BLOCKING_OPERATIONS: ReadonlySet<string> = new Set(['run', 'run-get', 'run-stop', 'exec', 'batch']);
 
-function tellSlow(url: string, { note }: Pick<Voice, 'note'>): void {
-  note(`still waiting for a response from ${withoutSecrets(url)}`);
+function noteSlow(url: string, { note }: Pick<Reporter, 'note'>): void {
+  note(`still waiting for a response from ${redactUrl(url)}`);
 }
 
 /** Sets a command's action, which gets a session and returns the exit code. */
-export function acts<Flags extends ClientFlags>(
+export function sessionAction<Flags extends ClientFlags>(
   command: Command,
   action: (session: Session, flags: Flags, ...args: string[]) => Promise<number>,
 ): Command {
@@ -138,7 +140,7 @@ export function acts<Flags extends ClientFlags>(
 }
 
 /** Processes each item, continuing after errors that concern only that item. Returns the exit code. */
-export async function forEach<Item>(
+export async function forEachItem<Item>(
   session: Session,
   items: readonly Item[],
   act: (item: Item) => Promise<void>,
@@ -148,8 +150,8 @@ export async function forEach<Item>(
     try {
       await act(item);
     } catch (error) {
-      if (items.length === 1 || !(error instanceof CodedError && isOfOneRequest(error))) throw error;
-      session.fail(session.isJson ? error : await withMeantJob(error, session));
+      if (items.length === 1 || !(error instanceof CodedError && isRequestError(error))) throw error;
+      session.fail(session.isJson ? error : await withSuggestion(error, session));
       exitCode = CLIENT_FAILED;
     }
   }
@@ -160,17 +162,17 @@ export async function forEach<Item>(
  * Sets a command's action to a single request, or one per name if the last argument is variadic. Prints the raw
  * response with `--json`, otherwise the result of `describe`.
  */
-export function asks<Flags extends ClientFlags>(
+export function requestAction<Flags extends ClientFlags>(
   command: Command,
-  question: (flags: Flags, ...args: string[]) => ClientCall,
+  buildCall: (flags: Flags, ...args: string[]) => ClientCall,
   describe: (reply: ClientReply, session: Session, ...args: string[]) => string | Promise<string>,
 ): void {
   const takesSeveral = command.registeredArguments.at(-1)?.variadic === true;
-  acts<Flags>(command, (session, flags, ...args) => {
-    const turns = takesSeveral && args.length > 0 ? args.map((arg) => [arg]) : [args];
+  sessionAction<Flags>(command, (session, flags, ...args) => {
+    const argumentLists = takesSeveral && args.length > 0 ? args.map((arg) => [arg]) : [args];
     // Build all requests first, so that an invalid flag is reported once and nothing is changed.
-    const calls = turns.map((own) => ({ own, call: question(flags, ...own) }));
-    return forEach(session, calls, async ({ own, call }) => {
+    const calls = argumentLists.map((own) => ({ own, call: buildCall(flags, ...own) }));
+    return forEachItem(session, calls, async ({ own, call }) => {
       const reply = await session.ask(call);
       session.print(session.isJson ? `${reply.text}\n` : await describe(reply, session, ...own));
     });
@@ -183,19 +185,19 @@ export function noteMore({ isJson, note }: Session, text: string, limit: string 
 }
 
 /** Drops undefined values, to build a query from optional flags. */
-export function given(fields: Readonly<Record<string, string | undefined>>): Readonly<Record<string, string>> {
+export function definedFields(fields: Readonly<Record<string, string | undefined>>): Readonly<Record<string, string>> {
   return Object.fromEntries(
     Object.entries(fields).filter((field): field is [string, string] => field[1] !== undefined),
   );
 }
 
 export function fail(error: unknown, { json = false }: Pick<ClientFlags, 'json'> = {}): void {
-  createVoice(json).fail(error);
+  createReporter(json).fail(error);
   process.exitCode = CLIENT_FAILED;
 }
 
 /** Formats a response field as a table cell. */
-export function textOf(value: unknown): string {
+export function cellText(value: unknown): string {
   if (value === null || value === undefined || value === '') return '-';
   return typeof value === 'string' ? value : writeJson(value as JsonOut);
 }
@@ -233,11 +235,11 @@ export function readText(file: string, what: string): string {
   } catch (cause) {
     if (cause instanceof CodedError) throw cause;
     const { code } = cause as NodeJS.ErrnoException;
-    throw new CodedError('invalid', `${what} ${file}: ${UNREAD.get(code) ?? String(code)}`, { cause });
+    throw new CodedError('invalid', `${what} ${file}: ${READ_ERRORS.get(code) ?? String(code)}`, { cause });
   }
 }
 
-const UNREAD: ReadonlyMap<string | undefined, string> = new Map([
+const READ_ERRORS: ReadonlyMap<string | undefined, string> = new Map([
   ['ENOENT', 'there is no such file'],
   ['EACCES', 'permission denied'],
   ['EISDIR', 'it is a directory'],
@@ -257,12 +259,12 @@ export function wholeNumber(flag: string, text: string): number {
  * `| head` and `| grep -q` close the pipe early. That is not an error: remaining output is discarded and the exit code
  * is unaffected.
  */
-function bearClosedOutput(error: NodeJS.ErrnoException): void {
+function ignoreClosedPipe(error: NodeJS.ErrnoException): void {
   if (error.code !== 'EPIPE') throw error;
 }
 
 /** The caller name for the audit log, such as `ann@laptop`. */
-function ownName(): string {
+function callerName(): string {
   return `${process.env['SUDO_USER'] || userName()}@${hostname()}`;
 }
 

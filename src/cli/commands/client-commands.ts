@@ -11,7 +11,7 @@ const COMMANDS: Readonly<Record<string, (typed?: string) => Promise<Command>>> =
   exec: async () => (await import('./exec-command.ts')).execCommand(),
   schedule: async () => (await import('./schedule-commands.ts')).scheduleCommands(),
   cluster: async () => (await import('./cluster-commands.ts')).clusterCommands(),
-  node: async () => (await import('./cluster-commands.ts')).operatorCommands(),
+  node: async () => (await import('./cluster-commands.ts')).nodeAdminCommands(),
   limit: async () => (await import('./cluster-commands.ts')).limitCommands(),
   calendar: async () => (await import('./calendar-commands.ts')).calendarCommands(),
   backup: async () => (await import('./backup-command.ts')).backupCommand(),
@@ -33,15 +33,15 @@ export function isClientCommand(word: string | undefined): word is string {
 export async function registerClientCommand(program: Command, word: string, next?: string): Promise<void> {
   const command = await COMMANDS[word]?.(next);
   if (command !== undefined) program.addCommand(command);
-  adviseOnMistakes(program);
+  addUsageHints(program);
 }
 
 /** Registers all commands, for help and for unknown commands. */
 export async function registerClientCommands(program: Command): Promise<void> {
   for (const command of await Promise.all(Object.values(COMMANDS).map((load) => load()))) program.addCommand(command);
-  const { addGuesses } = await import('./command-group.ts');
-  addGuesses(program, MEANT);
-  adviseOnMistakes(program);
+  const { addSuggestions } = await import('./command-group.ts');
+  addSuggestions(program, SUGGESTIONS);
+  addUsageHints(program);
 }
 
 const LOGS =
@@ -49,10 +49,10 @@ const LOGS =
 const LISTS = 'carillon job list lists jobs, and carillon run list lists runs';
 const NODES = 'carillon cluster members lists the nodes';
 
-const WHO = "carillon audit shows the audit log, and carillon job executions NAME a job's run history";
+const HISTORY = "carillon audit shows the audit log, and carillon job executions NAME a job's run history";
 
 /** Suggestions for commands that users often try but that do not exist. */
-const MEANT: Readonly<Record<string, string>> = {
+const SUGGESTIONS: Readonly<Record<string, string>> = {
   logs: LOGS,
   log: LOGS,
   list: LISTS,
@@ -66,15 +66,15 @@ const MEANT: Readonly<Record<string, string>> = {
   get: 'carillon job get NAME shows a job',
   stop: 'carillon job stop NAME cancels the runs of a job; Ctrl-C stops a node',
   pause: 'carillon job pause NAME pauses a job',
-  history: WHO,
-  who: WHO,
+  history: HISTORY,
+  who: HISTORY,
   status: 'carillon cluster status shows the servers, and carillon health checks one node',
   members: NODES,
   nodes: NODES,
   start: 'carillon dev starts a single node, and carillon server starts a cluster server',
 };
 
-export function adviseOnMistakes(command: Command, path = command.name()): void {
+export function addUsageHints(command: Command, path = command.name()): void {
   const commands = command
     .createHelp()
     .visibleCommands(command)
@@ -84,5 +84,5 @@ export function adviseOnMistakes(command: Command, path = command.name()): void 
       ? `usage: ${path} ${command.usage()}`
       : `commands: ${commands.map((one) => one.name()).join(', ')}`;
   command.showHelpAfterError(`(${form}; see ${path} --help)`);
-  for (const one of commands) adviseOnMistakes(one, `${path} ${one.name()}`);
+  for (const one of commands) addUsageHints(one, `${path} ${one.name()}`);
 }

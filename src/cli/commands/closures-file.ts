@@ -1,27 +1,29 @@
 /** Reads a calendar from a file or URL: either iCalendar, or one closed day or time range per line. */
-import { CodedError, type Fault, messageOf } from '../../base/errors.ts';
-import { describeForeign } from '../../base/foreign-text.ts';
+import { CodedError, messageOf, type ValidationError } from '../../base/errors.ts';
+import { describeFormat } from '../../base/foreign-text.ts';
 import { decodeText } from '../../base/text.ts';
 import { readCalendar } from '../../jobs/calendar.ts';
 import { createIntlZones } from '../../jobs/intl-zones.ts';
 import { readText } from './client-command.ts';
-import { closuresOf, isICalendar, type WrittenOut } from './icalendar.ts';
-import { takeLogin } from './shown-address.ts';
+import { closuresOf, type ExpandedCalendar, isICalendar } from './icalendar.ts';
+import { extractBasicAuth } from './shown-address.ts';
 
-const ANSWER_MS_MAX = 60_000;
-const ANSWER_BYTES_MAX = 20_000_000;
+const DOWNLOAD_MS_MAX = 60_000;
+const DOWNLOAD_BYTES_MAX = 20_000_000;
 
-export async function readClosures(file: string): Promise<Pick<WrittenOut, 'closed'> & Partial<WrittenOut>> {
+export async function readClosures(
+  file: string,
+): Promise<Pick<ExpandedCalendar, 'closed'> & Partial<ExpandedCalendar>> {
   const isAddress = /^(?:https?|webcals?):\/\//i.test(file);
   const what = isAddress ? `the response from ${hostOf(file)}` : file === '-' ? 'the input' : file;
   const text = isAddress ? await download(file, what) : readText(file, 'calendar file');
   if (isICalendar(text)) return closuresOf(text, what, { zones: createIntlZones(), nowMs: Date.now() });
-  const foreign = text.trimStart().startsWith('<') ? describeForeign(text) : undefined;
+  const foreign = text.trimStart().startsWith('<') ? describeFormat(text) : undefined;
   if (foreign !== undefined) throw new CodedError('invalid', `${what} is not a calendar: it looks like ${foreign}`);
   if (text.trim() === '')
     throw new CodedError('invalid', `${what} is empty, and a calendar needs closed days or hours`);
   const closed = text.split(/\r\n?|\n/);
-  const faults: Fault[] = [];
+  const faults: ValidationError[] = [];
   // Validate locally for correct line numbers: the server counts from 0 and skips empty lines.
   readCalendar(
     closed.map((line) => line.trim() || '#'),
@@ -45,15 +47,15 @@ function hostOf(address: string): string {
 /** `webcal:` URLs are fetched over HTTPS. */
 async function download(address: string, what: string): Promise<string> {
   const url = new URL(address.replace(/^webcals?:/i, 'https:'));
-  const headers = takeLogin(url);
+  const headers = extractBasicAuth(url);
   try {
-    const answer = await fetch(url, { headers, signal: AbortSignal.timeout(ANSWER_MS_MAX) });
-    if (!answer.ok) throw new CodedError('invalid', `${what} has status ${answer.status}: does it need a login?`);
+    const response = await fetch(url, { headers, signal: AbortSignal.timeout(DOWNLOAD_MS_MAX) });
+    if (!response.ok) throw new CodedError('invalid', `${what} has status ${response.status}: does it need a login?`);
     const bytes: Uint8Array[] = [];
     let size = 0;
-    for await (const part of answer.body ?? []) {
+    for await (const part of response.body ?? []) {
       size += part.byteLength;
-      if (size > ANSWER_BYTES_MAX) throw new CodedError('invalid', `${what} is too long for a calendar`);
+      if (size > DOWNLOAD_BYTES_MAX) throw new CodedError('invalid', `${what} is too long for a calendar`);
       bytes.push(part);
     }
     return decodeText(Buffer.concat(bytes), what);

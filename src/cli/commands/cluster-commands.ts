@@ -1,7 +1,7 @@
 /** `carillon cluster`, `carillon node` and `carillon limit`. */
 import type { Command } from 'commander';
 import { type Client, type ClientReply, parseItems, parseReply } from '../../client/client.ts';
-import { asks, type ClientFlags, clientGroup, given, textOf } from './client-command.ts';
+import { type ClientFlags, cellText, clientGroup, definedFields, requestAction } from './client-command.ts';
 import { addKeyCommands } from './cluster-key.ts';
 import { addRecoverCommand } from './cluster-recover.ts';
 import { addServerCommands } from './cluster-servers.ts';
@@ -10,34 +10,34 @@ import { table } from './output.ts';
 export function clusterCommands(): Command {
   const cluster = clientGroup('cluster', 'inspect the cluster and manage its servers and settings');
 
-  asks(
+  requestAction(
     cluster.command('members').description('list all nodes'),
     () => ({ operation: 'members' }),
     async (reply, { client }) => {
       const members = parseItems(reply);
-      const unheard = await unheardServers(client, members);
+      const unreachable = await unreachableServers(client, members);
       const rows = members.map((member) => [
-        textOf(member['Name']),
+        cellText(member['Name']),
         member['is_server'] === true ? (member['is_leader'] === true ? 'leader' : 'server') : 'agent',
-        statusText(member, unheard),
-        `${textOf(member['slots_used'])}/${textOf(member['slots'])}`,
+        statusText(member, unreachable),
+        `${cellText(member['slots_used'])}/${cellText(member['slots'])}`,
         tagsText(member['Tags']),
-        textOf(member['address']),
-        textOf(member['version']),
+        cellText(member['address']),
+        cellText(member['version']),
       ]);
       const shown = table(['NAME', 'ROLE', 'STATUS', 'SLOTS', 'TAGS', 'ADDRESS', 'VERSION'], rows, 'no members');
       // Only a leader detects failed nodes.
-      const isLed = members.some((member) => member['is_leader'] === true);
-      return isLed ? shown : `${shown}there is no leader: the status may be out of date\n`;
+      const hasLeader = members.some((member) => member['is_leader'] === true);
+      return hasLeader ? shown : `${shown}there is no leader: the status may be out of date\n`;
     },
   );
 
-  asks(
+  requestAction(
     cluster.command('leader').description('show the current leader'),
     () => ({ operation: 'leader' }),
     (reply) => {
       const leader = parseReply(reply);
-      return `${textOf(leader['Name'])} ${textOf(leader['address'])}\n`;
+      return `${cellText(leader['Name'])} ${cellText(leader['address'])}\n`;
     },
   );
   addSetCommand(cluster);
@@ -52,7 +52,7 @@ type Fields = Readonly<Record<string, unknown>>;
 const STATUS_MS = 2_000;
 
 /** Returns the IDs of unreachable servers. The member list shows them as alive until their session expires. */
-async function unheardServers(client: Client, members: readonly Fields[]): Promise<readonly unknown[]> {
+async function unreachableServers(client: Client, members: readonly Fields[]): Promise<readonly unknown[]> {
   if (!members.some((member) => member['is_server'] === true && member['is_leader'] !== true)) return [];
   // The status request can fail during an election; show the list anyway.
   const reply = await client.call({ operation: 'cluster', timeoutMs: STATUS_MS }).catch(() => undefined);
@@ -61,8 +61,11 @@ async function unheardServers(client: Client, members: readonly Fields[]): Promi
   return servers.filter(({ alive }) => alive === false).map(({ node }) => node);
 }
 
-function statusText({ id, statusText: status, is_drained: isDrained }: Fields, unheard: readonly unknown[]): string {
-  const shown = status === 'alive' && unheard.includes(id) ? 'not heard' : textOf(status);
+function statusText(
+  { id, statusText: status, is_drained: isDrained }: Fields,
+  unreachable: readonly unknown[],
+): string {
+  const shown = status === 'alive' && unreachable.includes(id) ? 'not heard' : cellText(status);
   return `${shown}${isDrained === true ? ', drained' : ''}`;
 }
 
@@ -70,13 +73,13 @@ function statusText({ id, statusText: status, is_drained: isDrained }: Fields, u
 function tagsText(tags: unknown): string {
   if (tags === null || typeof tags !== 'object') return '-';
   const shown = Object.entries(tags).filter(([key]) => key !== 'server' && key !== 'version');
-  return textOf(shown.map(([key, value]) => `${key}=${String(value)}`).join(' '));
+  return cellText(shown.map(([key, value]) => `${key}=${String(value)}`).join(' '));
 }
 
 /** `carillon limit`: concurrency and rate limits shared between jobs. */
 export function limitCommands(): Command {
   const limit = clientGroup('limit', 'manage concurrency and rate limits shared between jobs');
-  asks(
+  requestAction(
     limit
       .command('set')
       .description('create or update a limit; jobs refer to it with --limit')
@@ -89,12 +92,16 @@ export function limitCommands(): Command {
     ({ rate }: ClientFlags & { readonly rate?: string }, name, units) => ({
       operation: 'limit-set',
       name,
-      query: given({ units, rate }),
+      query: definedFields({ units, rate }),
     }),
     limitsText,
   );
-  asks(limit.command('list').description('list limits and their usage'), () => ({ operation: 'limits' }), limitsText);
-  asks(
+  requestAction(
+    limit.command('list').description('list limits and their usage'),
+    () => ({ operation: 'limits' }),
+    limitsText,
+  );
+  requestAction(
     limit
       .command('delete')
       .description('delete a limit that is not in use; jobs that refer to it then run without it')
@@ -106,28 +113,30 @@ export function limitCommands(): Command {
 }
 
 function limitsText(reply: ClientReply): string {
-  const rows = parseItems(reply).map((limit) => ['name', 'units', 'used', 'rate'].map((field) => textOf(limit[field])));
+  const rows = parseItems(reply).map((limit) =>
+    ['name', 'units', 'used', 'rate'].map((field) => cellText(limit[field])),
+  );
   return rows.length === 0 ? 'there are no limits\n' : table(['NAME', 'UNITS', 'USED', 'RATE'], rows, '');
 }
 
 /** `carillon node list`, `drain` and `undrain`. */
-export function operatorCommands(): Command {
+export function nodeAdminCommands(): Command {
   const node = clientGroup('node', 'list, drain and undrain nodes');
-  asks(
+  requestAction(
     node.command('list').description('list nodes and the executors they support'),
     () => ({ operation: 'members' }),
     async (reply, { client }) => {
       const members = parseItems(reply);
-      const unheard = await unheardServers(client, members);
+      const unreachable = await unreachableServers(client, members);
       const rows = members.map((member) => [
-        textOf(member['Name']),
-        statusText(member, unheard),
+        cellText(member['Name']),
+        statusText(member, unreachable),
         executorsText(member['executors']),
       ]);
       return table(['NAME', 'STATUS', 'EXECUTORS'], rows, 'no nodes');
     },
   );
-  asks(
+  requestAction(
     node
       .command('drain')
       .description('stop assigning work to a node until it is undrained, even across restarts; running jobs continue')
@@ -135,7 +144,7 @@ export function operatorCommands(): Command {
     (_flags, name) => ({ operation: 'node-drain', name }),
     (reply) => `${nameIn(reply)} takes no new work: ${runningText(reply)}`,
   );
-  asks(
+  requestAction(
     node.command('undrain').description('resume assigning work to a node').argument('<node>', 'node name'),
     (_flags, name) => ({ operation: 'node-undrain', name }),
     (reply) => `${nameIn(reply)} takes work\n`,
@@ -149,13 +158,13 @@ function executorsText(executors: unknown): string {
 }
 
 function nameIn(reply: ClientReply): string {
-  return textOf(parseReply(reply)['Name']);
+  return cellText(parseReply(reply)['Name']);
 }
 
 function runningText(reply: ClientReply): string {
   const running = parseReply(reply)['running'] as readonly Readonly<Record<string, unknown>>[];
   if (running.length === 0) return 'nothing runs there\n';
-  const rows = running.map((execution) => ['job_name', 'started_at', 'run'].map((field) => textOf(execution[field])));
+  const rows = running.map((execution) => ['job_name', 'started_at', 'run'].map((field) => cellText(execution[field])));
   return `${running.length} still run there\n${table(['JOB', 'SINCE', 'RUN'], rows, '')}`;
 }
 
@@ -175,10 +184,10 @@ function addSetCommand(cluster: Command): void {
     .option('--keep-fires <duration>', 'retention of schedule outcomes, such as 400d')
     .option('--keep-audit <duration>', 'retention of the audit log, such as 90d')
     .addHelpText('after', '\nExample:\n  carillon cluster set --default-zone Europe/Berlin');
-  asks<SetFlags>(
+  requestAction<SetFlags>(
     set,
     ({ defaultZone, defaultTargets, keepFires, keepAudit }) => {
-      const query = given({
+      const query = definedFields({
         default_zone: defaultZone,
         default_targets: defaultTargets,
         keep_fires: keepFires,
@@ -191,6 +200,6 @@ function addSetCommand(cluster: Command): void {
 }
 
 function settingsText(reply: ClientReply): string {
-  const rows = Object.entries(parseReply(reply)).map(([name, value]) => [name.replaceAll('_', '-'), textOf(value)]);
+  const rows = Object.entries(parseReply(reply)).map(([name, value]) => [name.replaceAll('_', '-'), cellText(value)]);
   return table(['SETTING', 'VALUE'], rows, '');
 }

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { CodedError } from '../../base/errors.ts';
 import { DEFAULT_PUBLISHER, PUBLISHER_NAME, PUBLISHER_NAMES, publisherLogin } from '../nats-logins.ts';
-import { readKey, tokenOfKey } from '../secret-bytes.ts';
+import { deriveApiToken, readKey } from '../secret-bytes.ts';
 import { fail } from './client-command.ts';
 
 const KEY_BYTES = 32;
@@ -15,20 +15,20 @@ export function addKeyCommands(cluster: Command): void {
     .description('generate the cluster key, the secret that all nodes share')
     .argument('[file]', 'file to create, readable only by its owner; never overwritten (default: print the key)')
     .addHelpText('after', '\nExample:\n  carillon cluster key carillon.key')
-    .action((file: string | undefined) => tell(() => makeKey(file)));
+    .action((file: string | undefined) => printResult(() => createKey(file)));
   cluster
     .command('token')
     .description('print the API token of a cluster whose servers were started with --join')
     .argument('<file>', 'cluster key file')
     .addHelpText('after', '\nExample:\n  export CARILLON_TOKEN=$(carillon cluster token carillon.key)')
-    .action((file: string) => tell(() => `${tokenOfKey(keyIn(file))}\n`));
+    .action((file: string) => printResult(() => `${deriveApiToken(readKeyFile(file))}\n`));
   cluster
     .command('publisher')
     .description('print a NATS login that can only publish messages for jobs, for a cluster started with --join')
     .argument('<file>', 'cluster key file')
     .argument('[name]', "a name from the servers' --nats-publishers", DEFAULT_PUBLISHER)
     .addHelpText('after', '\nExample:\n  carillon cluster publisher carillon.key >publisher.env')
-    .action((file: string, name: string) => tell(() => publisherVariables(name, keyIn(file))));
+    .action((file: string, name: string) => printResult(() => publisherVariables(name, readKeyFile(file))));
 }
 
 function publisherVariables(name: string, key: Uint8Array): string {
@@ -37,14 +37,14 @@ function publisherVariables(name: string, key: Uint8Array): string {
   return `NATS_USER=${user}\nNATS_PASSWORD=${password}\nNATS_INBOX_PREFIX=${inboxPrefix}\n`;
 }
 
-function makeKey(file: string | undefined): string {
+function createKey(file: string | undefined): string {
   const key = `${randomBytes(KEY_BYTES).toString('hex')}\n`;
   if (file === undefined) return key;
   try {
     writeFileSync(file, key, { mode: 0o600, flag: 'wx' });
   } catch (cause) {
-    const isThere = (cause as NodeJS.ErrnoException).code === 'EEXIST';
-    const why = isThere ? 'already exists and may be in use by a cluster: nothing was changed' : 'cannot be written';
+    const exists = (cause as NodeJS.ErrnoException).code === 'EEXIST';
+    const why = exists ? 'already exists and may be in use by a cluster: nothing was changed' : 'cannot be written';
     throw new CodedError('invalid', `${file} ${why}`, { cause });
   }
   return (
@@ -54,7 +54,7 @@ function makeKey(file: string | undefined): string {
   );
 }
 
-function keyIn(file: string): Uint8Array {
+function readKeyFile(file: string): Uint8Array {
   let bytes: Uint8Array;
   try {
     bytes = readFileSync(file);
@@ -66,7 +66,7 @@ function keyIn(file: string): Uint8Array {
   return key.value;
 }
 
-function tell(act: () => string): void {
+function printResult(act: () => string): void {
   try {
     process.stdout.write(act());
   } catch (error) {

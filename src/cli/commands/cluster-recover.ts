@@ -1,11 +1,11 @@
 /** `carillon cluster recover`: offline recovery from quorum loss, using the data directory of a stopped server. */
 import { randomBytes } from 'node:crypto';
 import type { Command } from 'commander';
-import { counted } from '../../base/counted.ts';
+import { pluralize } from '../../base/counted.ts';
 import { CodedError } from '../../base/errors.ts';
 import { silentLog } from '../../base/telemetry.ts';
 import { fail } from './client-command.ts';
-import { shownTime } from './output.ts';
+import { formatTime } from './output.ts';
 
 interface RecoverFlags {
   readonly dataDir?: string;
@@ -56,7 +56,7 @@ async function recover({ dataDir, json = false }: RecoverFlags, version: string)
     if (json) return `${JSON.stringify({ cluster: clusterName, server: nodeName, jobs, as_of: new Date(loggedMs) })}\n`;
     const lost = woundText === null ? '' : `its log had lost entries before: ${woundText}\n`;
     return (
-      `cluster ${clusterName} goes on from server ${nodeName}, with ${counted(jobs, 'job')} as of ${shownTime(loggedMs)}\n${lost}` +
+      `cluster ${clusterName} goes on from server ${nodeName}, with ${pluralize(jobs, 'job')} as of ${formatTime(loggedMs)}\n${lost}` +
       `1. start ${nodeName} as before: it leads alone, and times that were due meanwhile are missed: restored\n` +
       '2. start the other servers with empty directories, and add each: carillon cluster add NAME\n' +
       '3. start agents again that ran meanwhile\n'

@@ -3,7 +3,14 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import { CodedError } from '../../base/errors.ts';
 import { type ClientCall, parseReply } from '../../client/client.ts';
-import { acts, asks, type ClientFlags, given, type Session, textOf } from './client-command.ts';
+import {
+  type ClientFlags,
+  cellText,
+  definedFields,
+  requestAction,
+  type Session,
+  sessionAction,
+} from './client-command.ts';
 import { table } from './output.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -19,14 +26,14 @@ const START_MS = 20_000;
 const WAIT_MS = 10 * 60_000;
 
 export function addServerCommands(cluster: Command): void {
-  asks(
+  requestAction(
     cluster
       .command('status')
       .description("show each server's role and replication lag, and servers waiting to be added"),
     () => ({ operation: 'cluster' }),
     (reply) => describeCluster(parseReply(reply)),
   );
-  addChange(
+  addMembershipChange(
     cluster
       .command('add')
       .argument('<server>', 'name of a running server that is waiting to join')
@@ -35,29 +42,29 @@ export function addServerCommands(cluster: Command): void {
     ({ learner }, name) => ({
       operation: 'server-add',
       name,
-      query: given({ learner: learner === true ? 'true' : undefined }),
+      query: definedFields({ learner: learner === true ? 'true' : undefined }),
     }),
   );
-  addChange(
+  addMembershipChange(
     cluster
       .command('promote')
       .argument('<server>', 'name of a learner')
       .description('promote a learner to voter once it has caught up'),
     (_flags, name) => ({ operation: 'server-promote', name }),
   );
-  addChange(
+  addMembershipChange(
     cluster
       .command('replace')
       .argument('<server>', 'name of the lost server')
       .description('replace a lost server with a new one that is already running with an empty data directory')
       .option('--with <name>', 'name of the new server (default: the same name)'),
-    ({ with: heir }, name) => ({
+    ({ with: replacement }, name) => ({
       operation: 'server-replace',
       name,
-      query: given({ with: heir }),
+      query: definedFields({ with: replacement }),
     }),
   );
-  asks(
+  requestAction(
     cluster
       .command('remove')
       .argument('<server>', 'server name or ID')
@@ -65,29 +72,29 @@ export function addServerCommands(cluster: Command): void {
     (_flags, name) => ({ operation: 'server-remove', name }),
     (reply, _session, name) => `${name} is removed\n${describeCluster(parseReply(reply))}`,
   );
-  asks(
+  requestAction(
     cluster
       .command('transfer')
       .argument('[server]', 'the new leader (default: the most up-to-date server)')
       .description('transfer leadership to another server'),
-    (_flags, to) => ({ operation: 'transfer', query: given({ to }) }),
-    (reply) => `${textOf(parseReply(reply)['leader'])} leads\n`,
+    (_flags, to) => ({ operation: 'transfer', query: definedFields({ to }) }),
+    (reply) => `${cellText(parseReply(reply)['leader'])} leads\n`,
   );
 }
 
 /** Sets up a command that requests a membership change and waits until the server has its new role. */
-function addChange(command: Command, question: (flags: ChangeFlags, name: string) => ClientCall): void {
-  acts<ChangeFlags>(command.addOption(NO_WAIT), async (session, flags, name) => {
-    const call = question(flags, name);
+function addMembershipChange(command: Command, buildCall: (flags: ChangeFlags, name: string) => ClientCall): void {
+  sessionAction<ChangeFlags>(command.addOption(NO_WAIT), async (session, flags, name) => {
+    const call = buildCall(flags, name);
     const newcomer = flags.with ?? name;
-    if (flags.wait && call.operation !== 'server-promote') await untilStarted(session, newcomer, call);
+    if (flags.wait && call.operation !== 'server-promote') await waitForDiscovery(session, newcomer, call);
     await session.ask(call);
-    return untilRole(session, newcomer, flags.learner === true ? 'learner' : 'voter', flags);
+    return waitForRole(session, newcomer, flags.learner === true ? 'learner' : 'voter', flags);
   });
 }
 
 /** Waits until a newly started server has been discovered. Any other problem is reported by the change request. */
-async function untilStarted({ ask, note }: Session, name: string, { operation }: ClientCall): Promise<void> {
+async function waitForDiscovery({ ask, note }: Session, name: string, { operation }: ClientCall): Promise<void> {
   const endMs = Date.now() + START_MS;
   for (let isNoted = false; Date.now() < endMs; isNoted = true) {
     const view = await ask({ operation: 'cluster' }).then(parseReply, () => undefined);
@@ -102,7 +109,7 @@ async function untilStarted({ ask, note }: Session, name: string, { operation }:
 const NO_WAIT = new Option('--no-wait', 'do not wait for the change to complete');
 
 /** Reports the new server's progress until it has the given role. */
-async function untilRole(
+async function waitForRole(
   { ask, isJson, print, note }: Session,
   name: string,
   role: 'voter' | 'learner',
@@ -116,8 +123,8 @@ async function untilRole(
     // During a replacement two servers can share a name; prefer the joining one.
     const named = serversOf(view).filter((other) => other['name'] === name && other['role'] !== 'leaving');
     const server = named.find((other) => other['role'] === 'joining') ?? named[0];
-    const isThere = server?.['role'] === role && view['settled'] === true;
-    if (isThere || !flags.wait) {
+    const hasRole = server?.['role'] === role && view['settled'] === true;
+    if (hasRole || !flags.wait) {
       print(isJson ? `${reply.text}\n` : describeCluster(view));
       return 0;
     }
@@ -146,7 +153,7 @@ function progressOf(name: string, server: Fields | undefined, view: Fields): str
 function describeCluster(view: Fields): string {
   const last = Number(view['last_index']);
   const rows = serversOf(view).map((server) => [
-    textOf(server['name'] === '' ? String(server['node']).slice(0, 8) : server['name']),
+    cellText(server['name'] === '' ? String(server['node']).slice(0, 8) : server['name']),
     server['is_leader'] === true ? 'leader' : roleText(server),
     server['alive'] === null ? '-' : server['alive'] === true ? 'alive' : 'not heard',
     behindText(server, last),
@@ -158,12 +165,12 @@ function describeCluster(view: Fields): string {
     String(server['node']).slice(0, 8),
   ]);
   const waiting = (view['waiting'] as readonly Fields[]).map(
-    ({ name, node }) => `${textOf(name)} (${String(node).slice(0, 8)})`,
+    ({ name, node }) => `${cellText(name)} (${String(node).slice(0, 8)})`,
   );
   const lines = [
     table(['SERVER', 'ROLE', 'STATUS', 'BEHIND', 'NOTE', 'ID'], rows, 'no servers'),
-    view['leader'] === null ? `${whyNone(view)}; this is what the server that was asked knows\n` : '',
-    `term ${textOf(view['term'])}, committed up to ${textOf(view['commit_index'])}, feature level ${textOf(view['feature_level'])}`,
+    view['leader'] === null ? `${noLeaderText(view)}; this is what the server that was asked knows\n` : '',
+    `term ${cellText(view['term'])}, committed up to ${cellText(view['commit_index'])}, feature level ${cellText(view['feature_level'])}`,
     view['settled'] === true ? '' : ', a change is under way',
     '\n',
     waiting.length === 0 ? '' : `waiting to be added: ${waiting.join(', ')}\n`,
@@ -177,13 +184,13 @@ function behindText({ is_leader: isLeader, alive, match_index: matchIndex }: Fie
   return alive === false && matchIndex === 0 ? 'unknown' : String(Math.max(0, lastIndex - Number(matchIndex)));
 }
 
-function whyNone({ issues }: Fields): string {
+function noLeaderText({ issues }: Fields): string {
   return Array.isArray(issues) && issues.length > 0 ? issues.join('; ') : 'no server leads';
 }
 
 function roleText({ role, replaces }: Fields): string {
-  if (role === 'joining') return replaces === null ? 'joins' : `replaces ${textOf(replaces)}`;
-  return role === 'leaving' ? 'leaves' : textOf(role);
+  if (role === 'joining') return replaces === null ? 'joins' : `replaces ${cellText(replaces)}`;
+  return role === 'leaving' ? 'leaves' : cellText(role);
 }
 
 function serversOf(view: Fields): readonly Fields[] {

@@ -4,12 +4,12 @@ import { CodedError } from '../../base/errors.ts';
 import { clientGroup, fail } from './client-command.ts';
 
 /** Loaders by subcommand name, in help order. Aliases and subcommands defined in one file share a loader. */
-export type Adders = Readonly<Record<string, () => Promise<(group: Command) => void>>>;
+export type CommandLoaders = Readonly<Record<string, () => Promise<(group: Command) => void>>>;
 
 interface Group {
   readonly name: string;
   readonly description: string;
-  readonly adders: Adders;
+  readonly adders: CommandLoaders;
   /** Suggestions for subcommands that users often try but that do not exist. */
   readonly meant: Readonly<Record<string, string>>;
 }
@@ -20,11 +20,11 @@ export async function commandGroup({ name, description, adders, meant }: Group, 
   const isKnown = Object.hasOwn(adders, typed);
   const wanted = Object.entries(adders).filter(([word]) => !isKnown || word === typed);
   for (const add of new Set(await Promise.all(wanted.map(([, load]) => load())))) add(group);
-  if (!isKnown) addGuesses(group, meant);
+  if (!isKnown) addSuggestions(group, meant);
   return group;
 }
 
-export function addGuesses(group: Command, meant: Readonly<Record<string, string>>): void {
+export function addSuggestions(group: Command, meant: Readonly<Record<string, string>>): void {
   for (const [word, advice] of Object.entries(meant)) {
     group
       .command(word, { hidden: true })

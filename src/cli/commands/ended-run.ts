@@ -3,10 +3,10 @@
 import { type JsonOut, writeJson } from '../../api/json-text.ts';
 import { type Ended, endingLine, withoutEndingLine } from '../../api/output-text.ts';
 import { type EndedExecution, lastAttempts } from '../exit-codes.ts';
-import { type Session, textOf } from './client-command.ts';
+import { cellText, type Session } from './client-command.ts';
 import { outputText } from './output.ts';
 
-export interface RunAnswer extends RunEnd {
+export interface RunResponse extends RunEnd {
   /** Set for delayed runs. */
   readonly begins_at?: string;
   readonly executions?: readonly RunExecution[];
@@ -15,16 +15,16 @@ export interface RunAnswer extends RunEnd {
 interface RunExecution extends EndedExecution, AttemptEnd, WithOutput {}
 
 /** Prints the job's output to stdout and everything else to stderr. */
-export function showEndedRun({ print }: Pick<Session, 'print'>, run: RunAnswer): void {
+export function printFinishedRun({ print }: Pick<Session, 'print'>, run: RunResponse): void {
   const last = lastAttempts(run.executions ?? []);
-  const shown = last.map((execution) => ({ node: execution.node_name, ...shownOutput(execution) }));
+  const shown = last.map((execution) => ({ node: execution.node_name, ...formatOutput(execution) }));
   print(outputText(shown.map(({ node, text }) => ({ node, output: text }))));
   for (const { node, cut } of shown) if (cut !== undefined) process.stderr.write(`${node}: ${cut}\n`);
   explain(run, last);
 }
 
 /** Reports why the run did not succeed, or that it needed retries. */
-function explain(run: RunAnswer, last: readonly RunExecution[]): void {
+function explain(run: RunResponse, last: readonly RunExecution[]): void {
   for (const execution of last) process.stderr.write(endText(execution));
   if (last.length === 0) process.stderr.write(runEndText(run));
 }
@@ -52,11 +52,11 @@ export function endText(execution: AttemptEnd): string {
     return tries + reason === '' ? '' : `${node}: succeeded${tries}${reason === '' ? '' : `: ${reason}`}\n`;
   }
   const code = exitCode === null || exitCode === undefined ? '' : `, exit code ${exitCode}`;
-  const signalled = textOf(signal) === '-' ? '' : `, ${signal}`;
+  const signalled = cellText(signal) === '-' ? '' : `, ${signal}`;
   const which = attempt > 1 ? ` (attempt ${attempt})` : '';
   // Omit a reason that only repeats the exit code or signal.
   const why = reason === '' || /^(exit status|signal) /.test(reason) ? '' : `: ${reason}`;
-  return `${node}: ${textOf(outcome)}${code}${signalled}${which}${why}\n`;
+  return `${node}: ${cellText(outcome)}${code}${signalled}${which}${why}\n`;
 }
 
 /** Describes how a run without any attempts ended. */
@@ -72,7 +72,7 @@ export interface WithOutput {
   readonly run?: unknown;
 }
 
-export interface ShownOutput {
+export interface FormattedOutput {
   /** The output, followed by a `result …` line if there is a result. */
   readonly text: string;
   /** A notice to print if the start of the output was truncated. */
@@ -81,14 +81,14 @@ export interface ShownOutput {
   readonly ending: string;
 }
 
-export function shownOutput(execution: WithOutput & Ended): ShownOutput {
+export function formatOutput(execution: WithOutput & Ended): FormattedOutput {
   const output = withoutEndingLine(typeof execution.output === 'string' ? execution.output : '', execution);
   const isCut = execution.output_truncated === true;
   const kept = isCut ? fromLineStart(output) : output;
   return {
     text: withResult(kept, execution.result),
     cut: isCut
-      ? `output cut: the last ${sizeOf(kept)} of ${Number(execution.output_bytes)} bytes; its node may keep more (keep_output): carillon run logs ${textOf(execution.run)}`
+      ? `output cut: the last ${sizeOf(kept)} of ${Number(execution.output_bytes)} bytes; its node may keep more (keep_output): carillon run logs ${cellText(execution.run)}`
       : undefined,
     ending: endingLine(execution),
   };

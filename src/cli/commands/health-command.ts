@@ -2,8 +2,8 @@
 import type { Command } from 'commander';
 import { warningsOf } from '../../api/health-checks.ts';
 import { CodedError } from '../../base/errors.ts';
-import { accepted, type ClientReply, parseReply } from '../../client/client.ts';
-import { acts, clientGroup, textOf } from './client-command.ts';
+import { type ClientReply, parseReply, throwIfError } from '../../client/client.ts';
+import { cellText, clientGroup, sessionAction } from './client-command.ts';
 
 const UNHEALTHY = 1;
 
@@ -12,7 +12,7 @@ export function healthCommand(): Command {
     'after',
     '\nWarnings, such as an unreachable server, go to stderr, or into the response with --json.\nExit status: 0 healthy, 1 unhealthy, 125 no response.',
   );
-  return acts(health, async ({ client, isJson, print, warn }) => {
+  return sessionAction(health, async ({ client, isJson, print, warn }) => {
     // Without --json, use the readiness probe: it needs no token and agents serve it too.
     const reply = await client
       .call({ operation: isJson ? 'health' : 'ready', timeoutMs: 10_000 })
@@ -20,7 +20,7 @@ export function healthCommand(): Command {
         throw withAgentAdvice(error, client.url);
       });
     // A 503 from an unhealthy node is a valid response here.
-    const { isHealthy, lines, warnings = [] } = read(reply.status === 503 ? reply : accepted(reply, client));
+    const { isHealthy, lines, warnings = [] } = read(reply.status === 503 ? reply : throwIfError(reply, client));
     print(isJson ? `${reply.text}\n` : lines);
     if (!isJson) for (const warning of warnings) warn(warning);
     return isHealthy ? 0 : UNHEALTHY;
@@ -56,7 +56,7 @@ function readDocument(reply: ClientReply): Health {
   const issues = Array.isArray(body['issues']) ? body['issues'].map((issue) => `  ${String(issue)}\n`) : [];
   return {
     isHealthy: body['status'] === 'healthy',
-    lines: `${textOf(body['status'])}, leader: ${textOf(body['leader_name'])}\n${issues.join('')}`,
+    lines: `${cellText(body['status'])}, leader: ${cellText(body['leader_name'])}\n${issues.join('')}`,
     warnings: Array.isArray(body['warnings']) ? body['warnings'].map(String) : [],
   };
 }

@@ -7,11 +7,11 @@ import { CodedError, messageOf } from '../../base/errors.ts';
 import { CALENDAR_BYTES_MAX, CLOSURES_MAX } from '../../jobs/calendar.ts';
 import { readInstantIn, writeInstant, writeInstantIn } from '../../jobs/instant.ts';
 import { zoneOfWindows } from '../../jobs/windows-zones.ts';
-import { stretchAt, stretchEndMs, stretchOffsetMs, UTC, type Zones, type ZoneTable } from '../../jobs/zone.ts';
+import { offsetPeriodAt, periodEndMs, periodOffsetMs, UTC, type Zones, type ZoneTable } from '../../jobs/zone.ts';
 import { expandRule, type RecurrenceRule } from './recurrence-rule.ts';
 
 /** The closures from a week ago up to five years ahead. */
-export interface WrittenOut {
+export interface ExpandedCalendar {
   readonly closed: readonly string[];
   /** Days after this date are open, whatever the file says. */
   readonly until: string;
@@ -35,7 +35,7 @@ export async function closuresOf(
   text: string,
   what: string,
   { zones, nowMs }: { readonly zones: Zones; readonly nowMs: number },
-): Promise<WrittenOut> {
+): Promise<ExpandedCalendar> {
   const { default: ical } = await import('ical.js');
   const fromMs = Math.floor(nowMs / DAY_MS - PAST_DAYS) * DAY_MS;
   const toMs = fromMs + YEARS * 366 * DAY_MS;
@@ -43,17 +43,17 @@ export async function closuresOf(
   for (const event of eventsIn(ical, text, what, toMs)) {
     try {
       for (const { start, end, item } of timesOf(event, toMs)) {
-        const found = { fromMs: localMs(start), toMs: localMs(end), remark: remarkOf(item) };
+        const found = { fromMs: localMs(start), toMs: localMs(end), remark: summaryOf(item) };
         if (found.toMs < fromMs || found.fromMs >= toMs || found.toMs <= found.fromMs) continue;
         const zone = zoneOf(start, item, 'dtstart', zones);
         occurrences.push({ ...found, zone, endZone: zoneOf(end, item, 'dtend', zones) ?? zone });
       }
     } catch (cause) {
-      throw new CodedError('invalid', `${what}: event '${remarkOf(event)}': ${messageOf(cause)}`, { cause });
+      throw new CodedError('invalid', `${what}: event '${summaryOf(event)}': ${messageOf(cause)}`, { cause });
     }
   }
   if (occurrences.length === 0) throw new CodedError('invalid', `${what} has no events from ${dayOf(fromMs)} on`);
-  return fitting(
+  return withinLimits(
     occurrences.toSorted((one, other) => one.fromMs - other.fromMs),
     toMs,
   );
@@ -183,7 +183,7 @@ function localMs({ year, month, day, hour, minute, second }: Time): number {
   return atMs;
 }
 
-function remarkOf({ summary }: Event): string {
+function summaryOf({ summary }: Event): string {
   return (summary ?? '')
     .replace(/[\s#]+/g, ' ')
     .trim()
@@ -204,7 +204,7 @@ function zoneOf(time: Time, { component }: Event, property: 'dtstart' | 'dtend',
 }
 
 /** Keeps the earliest occurrences that fit within a calendar's size limits. */
-function fitting(occurrences: readonly Occurrence[], toMs: number): WrittenOut {
+function withinLimits(occurrences: readonly Occurrence[], toMs: number): ExpandedCalendar {
   const closed: string[] = [];
   let bytes = 0;
   for (const occurrence of occurrences) {
@@ -244,10 +244,10 @@ function hoursOf(fromMs: number, toMs: number, zone: ZoneTable | null): readonly
   const [beginMs, endMs] = [fromMs, toMs].map((atMs) => readInstantIn(writeInstant(atMs).slice(0, 19), zone) ?? 0);
   const lines: string[] = [];
   for (let atMs = beginMs ?? 0; atMs < (endMs ?? 0); ) {
-    const stretch = stretchAt(zone, atMs);
-    const offsetMs = stretchOffsetMs(zone, stretch);
+    const stretch = offsetPeriodAt(zone, atMs);
+    const offsetMs = periodOffsetMs(zone, stretch);
     const midnightMs = Math.floor((atMs + offsetMs) / DAY_MS + 1) * DAY_MS - offsetMs;
-    const untilMs = Math.min(endMs ?? 0, stretchEndMs(zone, stretch), midnightMs);
+    const untilMs = Math.min(endMs ?? 0, periodEndMs(zone, stretch), midnightMs);
     lines.push(`${spanOf(atMs + offsetMs, untilMs + offsetMs)} ${writeInstantIn(atMs, zone).slice(-6)}`);
     atMs = untilMs;
   }

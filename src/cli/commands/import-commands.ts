@@ -1,12 +1,12 @@
 /** `carillon import`: converts jobs from other schedulers to files for `carillon apply`. */
 import { type Command, Option } from 'commander';
-import { counted } from '../../base/counted.ts';
+import { pluralize } from '../../base/counted.ts';
 import { parseItems } from '../../client/client.ts';
 import { CLIENT_FAILED } from '../exit-codes.ts';
 import { namesFor } from '../import/job-names.ts';
 import { TASK_EXECUTORS } from '../import/kubernetes-task.ts';
-import { acts, clientGroup, collect, fail } from './client-command.ts';
-import { readJobs } from './import-source.ts';
+import { clientGroup, collect, fail, sessionAction } from './client-command.ts';
+import { readDkronJobs } from './import-source.ts';
 import type { Source } from './import-sources.ts';
 
 export function importCommands(): Command {
@@ -34,7 +34,7 @@ function addCrontab(group: Command): void {
       'after',
       '\nExamples:\n  carillon import crontab /etc/crontab --out jobs\n  ssh web1 crontab -l | carillon import crontab - --host web1 --user ann --out jobs',
     );
-  imports(crontab, 'crontab');
+  addImportAction(crontab, 'crontab');
 }
 
 function addDkron(group: Command): void {
@@ -43,7 +43,7 @@ function addDkron(group: Command): void {
     .description('import jobs from a running Dkron or a saved /v1/jobs response')
     .argument('<url|file>', 'Dkron server URL, a file, or - for standard input')
     .addHelpText('after', '\nExample:\n  carillon import dkron http://dkron:8080 --out jobs');
-  imports(dkron, 'dkron');
+  addImportAction(dkron, 'dkron');
 }
 
 const RESULTS = ['success_count', 'error_count', 'last_success', 'last_error', 'status'];
@@ -55,8 +55,8 @@ function addResults(group: Command): void {
     .command('dkron-results')
     .description('copy counters and last results from Dkron to the imported jobs')
     .argument('<url|file>', 'Dkron server URL, a file, or - for standard input');
-  acts(results, async (session, _flags, source) => {
-    const found = [await readJobs(source ?? '')].flat() as readonly Readonly<Record<string, unknown>>[];
+  sessionAction(results, async (session, _flags, source) => {
+    const found = [await readDkronJobs(source ?? '')].flat() as readonly Readonly<Record<string, unknown>>[];
     const names = namesFor(found.map(({ name }) => String(name)));
     const jobs = found.map((job) => ({
       name: names.get(String(job['name'])),
@@ -70,7 +70,7 @@ function addResults(group: Command): void {
       refused.push(...parseItems(reply).flatMap(({ name, outcome }) => (outcome === 'refused' ? [String(name)] : [])));
     }
     if (refused.length > 0) session.warn(`not in this cluster: ${refused.join(', ')}`);
-    if (!session.isJson) session.print(`${counted(jobs.length - refused.length, 'job')} got the results of Dkron\n`);
+    if (!session.isJson) session.print(`${pluralize(jobs.length - refused.length, 'job')} got the results of Dkron\n`);
     return refused.length === 0 ? 0 : CLIENT_FAILED;
   });
 }
@@ -92,11 +92,11 @@ function addKubernetes(group: Command): void {
       'after',
       '\nExample:\n  kubectl get cronjobs --all-namespaces -o yaml | carillon import kubernetes - --out jobs',
     );
-  imports(kubernetes, 'kubernetes');
+  addImportAction(kubernetes, 'kubernetes');
 }
 
 /** Adds the common flags and the action. The importers are slow to load, so they are loaded on demand. */
-function imports(command: Command, source: Source): void {
+function addImportAction(command: Command, source: Source): void {
   command
     .option(
       '--timezone <zone>',

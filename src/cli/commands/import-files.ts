@@ -2,12 +2,12 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { Document } from 'yaml';
-import { counted } from '../../base/counted.ts';
+import { pluralize } from '../../base/counted.ts';
 import { CodedError, messageOf } from '../../base/errors.ts';
 import { CLIENT_FAILED } from '../exit-codes.ts';
-import { type FormerJob, LABEL } from '../import/former-jobs.ts';
+import { LABEL, type PreviousJob } from '../import/former-jobs.ts';
 import type { Imported, ImportedJob, Note } from '../import/import.ts';
-import { createVoice } from './voice.ts';
+import { createReporter } from './voice.ts';
 
 export interface OutFlags {
   readonly out?: string;
@@ -20,20 +20,20 @@ export interface OutFlags {
 export function writeImported(
   source: string,
   { jobs, notes, crontab }: Imported,
-  { gone, ...flags }: OutFlags & { readonly gone: readonly FormerJob[] },
+  { gone, ...flags }: OutFlags & { readonly gone: readonly PreviousJob[] },
 ): number {
-  const voice = createVoice(flags.json === true);
+  const voice = createReporter(flags.json === true);
   const { out } = flags;
   if (out === undefined) process.stdout.write(textOf(jobs, flags));
   else writeFiles(out, jobs, flags);
   const all = [...notes, ...jobs.flatMap(notesOf)].sort((left, right) => Number(left.place) - Number(right.place));
   for (const note of all)
-    voice.warn(`${placeText(source, note)}${note.isLeftOut === true ? 'left out: ' : ''}${note.text}`);
+    voice.warn(`${locationText(source, note)}${note.isLeftOut === true ? 'left out: ' : ''}${note.text}`);
   for (const { file } of gone.filter((job) => flags.prune !== true || !removeFile(job)))
     voice.warn(`${file}: this job is no longer in the crontab, but its file was kept: --prune deletes its file`);
   if (flags.prune === true && gone.length > 0)
     voice.note(
-      `deleted because their crontab entries were removed: ${counted(gone.length, 'file')}; to remove their jobs: carillon apply -f ${out} --prune --label '${LABEL}=${crontab}'`,
+      `deleted because their crontab entries were removed: ${pluralize(gone.length, 'file')}; to remove their jobs: carillon apply -f ${out} --prune --label '${LABEL}=${crontab}'`,
     );
   const leftOut = notes.filter((note) => note.isLeftOut === true).length;
   const next = jobs.length === 0 || out === undefined ? '' : `; carillon plan -f ${out} shows what they would change`;
@@ -46,7 +46,7 @@ function notesOf({ place, document, notes }: ImportedJob): readonly Note[] {
 }
 
 /** Uses the `file:line:` format of compilers, which editors can follow. */
-function placeText(source: string, { place, job }: Note): string {
+function locationText(source: string, { place, job }: Note): string {
   const name = typeof place === 'number' ? job : place;
   return `${typeof place === 'number' ? `${source}:${place}: ` : ''}${name ? `job ${name}: ` : ''}`;
 }
@@ -85,7 +85,7 @@ function writeFiles(out: string, jobs: readonly ImportedJob[], { json, overwrite
 }
 
 /** Keeps a file that is not named after its job, and returns false: it was written by hand and may hold other jobs. */
-function removeFile({ file, document }: FormerJob): boolean {
+function removeFile({ file, document }: PreviousJob): boolean {
   const isOwn = basename(file).replace(/\.(?:yaml|json)$/, '') === document['name'];
   if (isOwn) rmSync(file);
   return isOwn;

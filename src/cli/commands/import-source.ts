@@ -3,11 +3,11 @@ import { existsSync } from 'node:fs';
 import { CodedError, messageOf } from '../../base/errors.ts';
 import { parseJsonText, parseJsonTexts } from '../../base/text.ts';
 import { readText } from './client-command.ts';
-import { takeLogin, withScheme } from './shown-address.ts';
+import { extractBasicAuth, withScheme } from './shown-address.ts';
 
-const ANSWER_MS_MAX = 60_000;
+const DOWNLOAD_MS_MAX = 60_000;
 
-export async function readJobs(source: string): Promise<unknown> {
+export async function readDkronJobs(source: string): Promise<unknown> {
   const isAddress = /^https?:/i.test(source) || (/^[\w.-]+:\d+\/?$/.test(source) && !existsSync(source));
   if (isAddress) return parseJsonText(await download(source), 'the answer of Dkron');
   const texts = parseJsonTexts(readText(source, 'job file'), `job file ${source}`);
@@ -20,11 +20,11 @@ async function download(source: string): Promise<string> {
   url.pathname = `${url.pathname.replace(/\/(?:v1|ui)(?:\/.*)?$/, '').replace(/\/+$/, '')}/v1/jobs`;
   url.hash = '';
   // Basic authentication, for a proxy in front of Dkron.
-  const headers = takeLogin(url);
+  const headers = extractBasicAuth(url);
   try {
-    const answer = await fetch(url, { headers, signal: AbortSignal.timeout(ANSWER_MS_MAX) });
-    if (answer.ok) return await answer.text();
-    throw new CodedError('invalid', `${url} responded with status ${answer.status}: is it a Dkron server?`);
+    const response = await fetch(url, { headers, signal: AbortSignal.timeout(DOWNLOAD_MS_MAX) });
+    if (response.ok) return await response.text();
+    throw new CodedError('invalid', `${url} responded with status ${response.status}: is it a Dkron server?`);
   } catch (cause) {
     if (cause instanceof CodedError) throw cause;
     throw new CodedError('invalid', `no answer from ${url}: ${messageOf((cause as Error).cause ?? cause)}`, { cause });

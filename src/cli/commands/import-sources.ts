@@ -2,12 +2,12 @@
 import { hostname } from 'node:os';
 import { CodedError } from '../../base/errors.ts';
 import { createIntlZones } from '../../jobs/intl-zones.ts';
-import { unknownZone, ZONE } from '../../jobs/zone-names.ts';
+import { unknownZone, ZONE_SYNTAX } from '../../jobs/zone-names.ts';
 import { checkJobs } from '../import/check-jobs.ts';
 import { importCrontab } from '../import/crontab.ts';
 import { readCrontabLines } from '../import/crontab-lines.ts';
 import { importDkron } from '../import/dkron.ts';
-import { matchFormer } from '../import/former-jobs.ts';
+import { matchPrevious } from '../import/former-jobs.ts';
 import { documentOf, type Imported, type JobFields, type Note } from '../import/import.ts';
 import { importCronJobs } from '../import/kubernetes.ts';
 import type { TaskExecutor } from '../import/kubernetes-task.ts';
@@ -15,8 +15,8 @@ import { readManifests } from '../import/manifests.ts';
 import { hasUserColumn } from '../import/user-column.ts';
 import { readText } from './client-command.ts';
 import { type OutFlags, writeImported } from './import-files.ts';
-import { readJobs } from './import-source.ts';
-import { findJobs } from './job-directory.ts';
+import { readDkronJobs } from './import-source.ts';
+import { loadJobs } from './job-directory.ts';
 
 interface SourceFlags extends OutFlags {
   readonly timezone?: string;
@@ -43,14 +43,14 @@ export async function importFrom(source: Source, file: string, flags: SourceFlag
   const zones = createIntlZones();
   const { timezone } = flags;
   if (timezone !== undefined && unknownZone(zones, timezone) !== undefined)
-    throw new CodedError('invalid', `--timezone ${timezone}: not a zone; allowed: ${ZONE}`);
+    throw new CodedError('invalid', `--timezone ${timezone}: not a zone; allowed: ${ZONE_SYNTAX}`);
   const labels = pairsOf('--label', flags.label);
   const found = await SOURCES[source](file, flags as KubernetesFlags);
   const jobs = found.jobs.map((job) => ({ ...job, document: withLabels(job.document, labels) }));
   if (flags.prune === true && found.jobs.length === 0)
     throw new CodedError('invalid', `${nameOf(file)} has no job, so --prune deletes no file: was it read in full?`);
-  const former = flags.out === undefined ? [] : (await findJobs([flags.out])).jobs;
-  const { jobs: named, gone, taken } = matchFormer({ ...found, jobs }, former);
+  const previous = flags.out === undefined ? [] : (await loadJobs([flags.out])).jobs;
+  const { jobs: named, gone, taken } = matchPrevious({ ...found, jobs }, previous);
   if (taken.length > 0) {
     const files = taken.map((job) => job.file).join(', ');
     const advice = 'use --host to prefix the job names, or write to another directory';
@@ -74,7 +74,7 @@ function fromCrontab(file: string, { userColumn, timezone, tag, ...flags }: Cron
   // Cron stores user crontabs here, named after their owner.
   const [, owner] = /^\/var\/spool\/cron\/(?:crontabs\/|tabs\/)?([^/]+)$/.exec(file) ?? [];
   const { user = owner, home, host } = flags;
-  const machine = host ?? (isOfThisMachine(file) ? ownHost() : '');
+  const machine = host ?? (isLocalCrontab(file) ? ownHost() : '');
   const own = file === '-' ? (user ?? home) : file;
   const imported = importCrontab(text, {
     user,
@@ -94,7 +94,7 @@ const ANY_NODE: Note = {
 };
 
 /** Any other path may be a copy from an unknown machine. */
-function isOfThisMachine(file: string): boolean {
+function isLocalCrontab(file: string): boolean {
   return /^(?:-$|\/etc\/|\/var\/spool\/)/.test(file);
 }
 
@@ -106,7 +106,11 @@ function ownHost(): string {
 
 async function fromDkron(source: string, { timezone, tag }: SourceFlags): Promise<Imported> {
   const serverZones = timezone === undefined ? ['UTC', localZone()] : [timezone];
-  return importDkron(await readJobs(source), { zones: createIntlZones(), serverZones, tags: pairsOf('--tag', tag) });
+  return importDkron(await readDkronJobs(source), {
+    zones: createIntlZones(),
+    serverZones,
+    tags: pairsOf('--tag', tag),
+  });
 }
 
 function fromKubernetes(file: string, { executor, timezone: zone = 'UTC', tag }: KubernetesFlags): Imported {

@@ -1,14 +1,14 @@
 /** `carillon job backfill --all --missing`: backfills the missed times of many jobs and reports one outcome per job. */
 import type { MissedLine } from '../../api/rows/job-answers.ts';
-import { counted } from '../../base/counted.ts';
+import { pluralize } from '../../base/counted.ts';
 import { CodedError } from '../../base/errors.ts';
-import { isOfOneRequest } from '../../client/client.ts';
+import { isRequestError } from '../../client/client.ts';
 import { CLIENT_FAILED, JOB_FAILED } from '../exit-codes.ts';
-import { lackText, stillLacking, wavesOf } from './backfill-parents.ts';
-import { fillTimes, leftText, mustNotBeTooMany, recordedTimes } from './backfill-runs.ts';
+import { unmetParents, unmetParentsText, wavesOf } from './backfill-parents.ts';
+import { backfillTimes, checkTimesLimit, pausedText, recordedTimes } from './backfill-runs.ts';
 import type { Session } from './client-command.ts';
-import { type MissedFlags, missedLines, othersText, whyText } from './missed-lines.ts';
-import { table, when } from './output.ts';
+import { excludedText, fetchMissed, type MissedFlags, whyText } from './missed-lines.ts';
+import { relativeTime, table } from './output.ts';
 
 interface Flags extends MissedFlags {
   readonly from?: string;
@@ -17,15 +17,17 @@ interface Flags extends MissedFlags {
 }
 
 /** Backfills up to `parallel` jobs at once, one run per job at a time. */
-export async function fillAll(session: Session, flags: Flags, parallel: number): Promise<number> {
+export async function backfillAll(session: Session, flags: Flags, parallel: number): Promise<number> {
   const { isJson, note, print } = session;
-  const found = await missedLines(session, { ...flags, from: flags.from ?? '24h' });
+  const found = await fetchMissed(session, { ...flags, from: flags.from ?? '24h' });
   const lines = found.filter(({ count }) => count > 0);
   const count = lines.reduce((sum, line) => sum + line.count, 0);
-  mustNotBeTooMany(count, `${lines.length} jobs have`);
-  const others = othersText(found);
+  checkTimesLimit(count, `${lines.length} jobs have`);
+  const others = excludedText(found);
   const what =
-    count === 0 ? 'nothing to backfill' : `to backfill: ${counted(count, 'time')} of ${counted(lines.length, 'job')}`;
+    count === 0
+      ? 'nothing to backfill'
+      : `to backfill: ${pluralize(count, 'time')} of ${pluralize(lines.length, 'job')}`;
   if (!isJson) note(`${what}${others === '' ? '' : `; ${others}`}`);
   if (flags.dryRun === true) {
     if (isJson)
@@ -34,26 +36,26 @@ export async function fillAll(session: Session, flags: Flags, parallel: number):
     else if (count > 0) print(plannedText(lines));
     return 0;
   }
-  const leaveOut = ({ job, count: left }: MissedLine): void => {
+  const reportSkipped = ({ job, count: left }: MissedLine): void => {
     if (isJson) print(`${JSON.stringify({ job, succeeded: 0, failed: 0, left })}\n`);
   };
-  const held = lines.filter(({ paused }) => paused !== null);
-  held.forEach(leaveOut);
-  if (held.length > 0) {
+  const pausedJobs = lines.filter(({ paused }) => paused !== null);
+  pausedJobs.forEach(reportSkipped);
+  if (pausedJobs.length > 0) {
     const advice = 'resume them (carillon job resume) and repeat the command, or backfill them by name';
-    note(`${held.length} of these jobs are paused and will be skipped: ${advice}`);
+    note(`${pausedJobs.length} of these jobs are paused and will be skipped: ${advice}`);
   }
   let exitCode = 0;
-  const fillJob = async (line: MissedLine): Promise<void> => {
+  const backfillJob = async (line: MissedLine): Promise<void> => {
     const { job: name } = line;
     try {
-      const lacking = await stillLacking(session, line, flags);
+      const lacking = await unmetParents(session, line, flags);
       if (lacking.length > 0) {
-        leaveOut(line);
-        return note(lackText(name, lacking));
+        reportSkipped(line);
+        return note(unmetParentsText(name, lacking));
       }
       const times = await recordedTimes(session, line, flags);
-      const outcome = await fillTimes(session, name, times, { parallel: 1, onFinished: () => {} });
+      const outcome = await backfillTimes(session, name, times, { parallel: 1, onFinished: () => {} });
       const { succeeded, failed, left } = outcome;
       if (failed + left > 0) exitCode ||= JOB_FAILED;
       const text = [`${succeeded} succeeded`, ...(failed > 0 ? [`${failed} failed`] : [])].join(', ');
@@ -62,21 +64,21 @@ export async function fillAll(session: Session, flags: Flags, parallel: number):
           ? `${JSON.stringify({ job: name, ...outcome })}\n`
           : `${name}  ${times.length === 0 ? 'made up for meanwhile' : text}\n`,
       );
-      if (left > 0) note(leftText(name, left));
+      if (left > 0) note(pausedText(name, left));
     } catch (error) {
-      if (!(error instanceof CodedError && isOfOneRequest(error))) throw error;
+      if (!(error instanceof CodedError && isRequestError(error))) throw error;
       session.fail(
         new CodedError(error.code, `${error.message.startsWith('job ') ? '' : `job ${name}: `}${error.message}`),
       );
       exitCode = CLIENT_FAILED;
     }
   };
-  for (const wave of wavesOf(lines.filter((line) => !held.includes(line)))) {
+  for (const wave of wavesOf(lines.filter((line) => !pausedJobs.includes(line)))) {
     const next = wave.values();
-    const lane = async (): Promise<void> => {
-      for (const line of next) await fillJob(line);
+    const worker = async (): Promise<void> => {
+      for (const line of next) await backfillJob(line);
     };
-    await Promise.all(Array.from({ length: parallel }, lane));
+    await Promise.all(Array.from({ length: parallel }, worker));
   }
   return exitCode;
 }
@@ -86,8 +88,8 @@ function plannedText(lines: readonly MissedLine[]): string {
   const rows = lines.map(({ job, count, first, last, stretches, paused, lacking_parents: lacking }) => [
     job,
     String(count),
-    when(first, nowMs),
-    last === first ? '-' : when(last, nowMs),
+    relativeTime(first, nowMs),
+    last === first ? '-' : relativeTime(last, nowMs),
     [
       [...new Set(stretches.map(whyText))].join(', '),
       ...(paused === null ? [] : ['left out while it is paused']),

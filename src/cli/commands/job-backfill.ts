@@ -1,7 +1,7 @@
 /** `carillon job backfill`: runs jobs for their scheduled times in a past period. */
 import type { Command } from 'commander';
 import { past } from '../../api/query-kinds.ts';
-import { counted } from '../../base/counted.ts';
+import { pluralize } from '../../base/counted.ts';
 import { CodedError } from '../../base/errors.ts';
 import { parseReply } from '../../client/client.ts';
 import type { WallClock } from '../../jobs/instant.ts';
@@ -9,19 +9,26 @@ import { openZones } from '../../jobs/system-zones.ts';
 import { UTC } from '../../jobs/zone.ts';
 import { JOB_FAILED } from '../exit-codes.ts';
 import {
-  type Filled,
-  fillTimes,
-  leftText,
-  namedTimes,
+  type BackfillRun,
+  backfillTimes,
+  type Period,
+  pausedText,
   recordedTimes,
-  type Stretch,
+  scheduledTimes,
   TIMES_MAX,
 } from './backfill-runs.ts';
-import { acts, type ClientFlags, type Document, type Session, textOf, wholeNumber } from './client-command.ts';
-import { fillAll } from './job-backfill-all.ts';
-import { addMissedOptions, type MissedFlags, missedLines, othersText } from './missed-lines.ts';
-import { shownTime } from './output.ts';
-import { withPatience } from './run-wait.ts';
+import {
+  type ClientFlags,
+  cellText,
+  type Document,
+  type Session,
+  sessionAction,
+  wholeNumber,
+} from './client-command.ts';
+import { backfillAll } from './job-backfill-all.ts';
+import { addMissedOptions, excludedText, fetchMissed, type MissedFlags } from './missed-lines.ts';
+import { formatTime } from './output.ts';
+import { withRetries } from './run-wait.ts';
 
 interface BackfillFlags extends ClientFlags, MissedFlags {
   readonly all?: boolean;
@@ -57,7 +64,7 @@ export function addBackfill(job: Command): void {
       'after',
       `${HELP}\n\nExample:\n  carillon job backfill --all --missing --paused --from 22:00 --dry-run`,
     );
-  acts<BackfillFlags>(backfill, (session, flags, name) => fill(withPatience(session), name, flags));
+  sessionAction<BackfillFlags>(backfill, (session, flags, name) => runBackfill(withRetries(session), name, flags));
 }
 
 const HELP = `
@@ -70,7 +77,7 @@ Each run gets its time in CARILLON_SCHEDULED_AT and has the lowest priority. Ctr
 Exits with status 1 if a run failed or was evicted (keep_runs) before its result was read, or if the job was paused.
 One backfill covers at most ${TIMES_MAX} times.`;
 
-async function fill(session: Session, name: string | undefined, flags: BackfillFlags): Promise<number> {
+async function runBackfill(session: Session, name: string | undefined, flags: BackfillFlags): Promise<number> {
   const { label, all, missing, from, to } = flags;
   // --label may be combined with --all, and narrows it.
   if ([name, label ?? all].filter((one) => one !== undefined).length !== 1)
@@ -78,40 +85,38 @@ async function fill(session: Session, name: string | undefined, flags: BackfillF
   const parallel = readParallel(flags.parallel);
   const [first, last] = [readTime('--from', from ?? (missing === true ? '24h' : '')), to && readTime('--to', to)];
   if (name === undefined) {
-    if (missing === true) return fillAll(session, flags, parallel ?? 10);
+    if (missing === true) return backfillAll(session, flags, parallel ?? 10);
     throw new CodedError('invalid', '--all and --label require --missing');
   }
   const { zone, created_at: created } = parseReply(await session.ask({ operation: 'get', name }));
   const nowMs = Date.now();
   const clock = { nowMs, zone: openZones().table(String(zone)) ?? UTC };
-  const shown = (instantMs: number) => shownTime(instantMs, String(zone));
+  const shown = (instantMs: number) => formatTime(instantMs, String(zone));
   const fromMs = first(clock);
   const endMs = last ? last(clock) : nowMs;
   if (endMs < fromMs) throw new CodedError('invalid', `--to ${to}: must not be before --from ${from}`);
-  const stretch = { fromMs, toMs: Math.min(endMs, nowMs) };
-  const stretchText = `from ${shown(fromMs)} to ${shown(stretch.toMs)}`;
+  const period = { fromMs, toMs: Math.min(endMs, nowMs) };
+  const periodText = `from ${shown(fromMs)} to ${shown(period.toMs)}`;
   const { times, others } =
     missing === true
-      ? await missingTimes(session, name, flags, { ...stretch, createdMs: Date.parse(String(created)) })
-      : { times: await namedTimes(session, name, stretch), others: '' };
+      ? await missingTimes(session, name, flags, { ...period, createdMs: Date.parse(String(created)) })
+      : { times: await scheduledTimes(session, name, period), others: '' };
   if (times.length === 0 && others === '') {
     const none =
-      missing === true
-        ? `job ${name} has missed no time ${stretchText}`
-        : await noTimesText(session, name, stretchText);
+      missing === true ? `job ${name} has missed no time ${periodText}` : await noTimesText(session, name, periodText);
     if (!session.isJson) session.note(`nothing to backfill: ${none}`);
     return 0;
   }
   const left = others === '' ? '' : `; ${others}`;
-  if (!session.isJson) session.note(`to backfill: ${counted(times.length, 'time')} of job ${name}${left}`);
+  if (!session.isJson) session.note(`to backfill: ${pluralize(times.length, 'time')} of job ${name}${left}`);
   if (flags.dryRun === true) {
     for (const time of times) session.print(lineOf(session, { scheduled_at: time }, shown(Date.parse(time))));
     return 0;
   }
-  const onFinished = ({ time, run, state }: Filled) =>
+  const onFinished = ({ time, run, state }: BackfillRun) =>
     session.print(lineOf(session, { scheduled_at: time, run, state }, `${shown(Date.parse(time))}  ${state}  ${run}`));
-  const outcome = await fillTimes(session, name, times, { parallel: parallel ?? 1, onFinished });
-  if (outcome.left > 0) session.note(leftText(name, outcome.left));
+  const outcome = await backfillTimes(session, name, times, { parallel: parallel ?? 1, onFinished });
+  if (outcome.left > 0) session.note(pausedText(name, outcome.left));
   return outcome.failed + outcome.left === 0 ? 0 : JOB_FAILED;
 }
 
@@ -141,17 +146,18 @@ async function missingTimes(
   session: Session,
   name: string,
   flags: BackfillFlags,
-  { fromMs, toMs, createdMs }: Stretch & { readonly createdMs: number },
+  { fromMs, toMs, createdMs }: Period & { readonly createdMs: number },
 ): Promise<{ readonly times: readonly string[]; readonly others: string }> {
-  const wish = { ...flags, name, from: String(fromMs), to: String(toMs) };
-  const [line] = await missedLines(session, wish);
+  const missedQuery = { ...flags, name, from: String(fromMs), to: String(toMs) };
+  const [line] = await fetchMissed(session, missedQuery);
   const recorded = line === undefined ? [] : await recordedTimes(session, line, flags);
   const before = { fromMs, toMs: Math.min(toMs, createdMs - 1) };
-  const earlier = flags.skipped === true && before.fromMs <= before.toMs ? await namedTimes(session, name, before) : [];
-  return { times: [...earlier, ...recorded], others: line === undefined ? '' : othersText([line]) };
+  const earlier =
+    flags.skipped === true && before.fromMs <= before.toMs ? await scheduledTimes(session, name, before) : [];
+  return { times: [...earlier, ...recorded], others: line === undefined ? '' : excludedText([line]) };
 }
 
-async function noTimesText({ ask }: Session, name: string, stretch: string): Promise<string> {
+async function noTimesText({ ask }: Session, name: string, period: string): Promise<string> {
   const { meaning } = parseReply(await ask({ operation: 'preview', name }));
-  return `job ${name} has no scheduled time ${stretch}; it runs ${textOf(meaning)}`;
+  return `job ${name} has no scheduled time ${period}; it runs ${cellText(meaning)}`;
 }

@@ -1,21 +1,21 @@
 /** The `carillon job` command group. */
 import type { Command } from 'commander';
-import { type Adders, commandGroup } from './command-group.ts';
+import { type CommandLoaders, commandGroup } from './command-group.ts';
 
 export function jobCommands(typed?: string): Promise<Command> {
   return commandGroup(
-    { name: 'job', description: 'create, inspect, run and delete jobs', adders: ADDERS, meant: MEANT },
+    { name: 'job', description: 'create, inspect, run and delete jobs', adders: LOADERS, meant: SUGGESTIONS },
     typed,
   );
 }
 
 const put = async () => (await import('./job-put-command.ts')).addPut;
-const switches = async () => (await import('./job-switch.ts')).addSwitches;
+const switches = async () => (await import('./job-switch.ts')).addEnableCommands;
 const pauses = async () => (await import('./pause-commands.ts')).addPauseCommands;
 const history = async () => (await import('./job-history.ts')).addHistoryCommands;
 const versions = async () => (await import('./job-versions.ts')).addVersions;
 
-const ADDERS: Adders = {
+const LOADERS: CommandLoaders = {
   put,
   create: put,
   get: async () => (await import('./job-get.ts')).addGet,
@@ -43,12 +43,12 @@ const ADDERS: Adders = {
 const START = 'carillon job run NAME runs a job now';
 const STOP = 'carillon job stop NAME cancels its runs';
 const OUTPUT = 'carillon job logs NAME shows the output of its latest run';
-const BACK =
+const ROLLBACK =
   "carillon job versions NAME lists a job's versions, and carillon job restore-version NAME VERSION restores one";
 const CHANGE = 'carillon job get NAME --json | carillon job put - --schedule @daily changes one field';
 
 /** Suggestions for commonly guessed subcommands. They are not run, because a wrong guess could do harm. */
-const MEANT: Readonly<Record<string, string>> = {
+const SUGGESTIONS: Readonly<Record<string, string>> = {
   kill: STOP,
   cancel: STOP,
   output: OUTPUT,
@@ -60,11 +60,11 @@ const MEANT: Readonly<Record<string, string>> = {
   start: START,
   trigger: START,
   execute: START,
-  diff: BACK,
-  undo: BACK,
-  revert: BACK,
-  rollback: BACK,
-  restore: BACK,
+  diff: ROLLBACK,
+  undo: ROLLBACK,
+  revert: ROLLBACK,
+  rollback: ROLLBACK,
+  restore: ROLLBACK,
   add: 'carillon job put creates a job',
   show: 'carillon job get NAME shows a job',
   rm: 'carillon job delete NAME deletes a job',

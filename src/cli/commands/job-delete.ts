@@ -1,15 +1,15 @@
 /** `carillon job delete`. */
 import type { Command } from 'commander';
 import { parseItems } from '../../client/client.ts';
-import { acts, type Document, forEach, textOf } from './client-command.ts';
+import { cellText, type Document, forEachItem, sessionAction } from './client-command.ts';
 
 export function addDelete(job: Command): void {
   const remove = job
     .command('delete')
     .description('delete jobs and their history; running attempts continue')
     .argument('<name...>', 'job names');
-  acts(remove, (session, _flags, ...names) =>
-    forEach(session, names, async (name) => {
+  sessionAction(remove, (session, _flags, ...names) =>
+    forEachItem(session, names, async (name) => {
       const { ask, isJson, print, warn } = session;
       // Look up running executions first, because no list shows them afterwards. On failure, skip the warning.
       const busy = isJson ? undefined : await ask({ operation: 'busy' }).catch(() => undefined);
@@ -23,5 +23,5 @@ export function addDelete(job: Command): void {
 
 function busyNodes(executions: readonly Document[], job: string): readonly string[] {
   const own = executions.filter((execution) => execution['job_name'] === job);
-  return [...new Set(own.map((execution) => textOf(execution['node_name'])))];
+  return [...new Set(own.map((execution) => cellText(execution['node_name'])))];
 }

@@ -5,17 +5,17 @@ import { unknownFields, unknownFieldsError } from '../../api/unknown-fields.ts';
 import { CodedError, messageOf } from '../../base/errors.ts';
 import { type Document, readText } from './client-command.ts';
 import { readDocument } from './job-file.ts';
-import { type JobPlace, lineOf } from './job-lines.ts';
+import { type JobPosition, lineNumberOf } from './job-lines.ts';
 import { parseJobTexts } from './job-texts.ts';
 
-export interface FoundJob {
+export interface LoadedJob {
   readonly document: Document;
   readonly file: string;
-  readonly place: JobPlace;
+  readonly place: JobPosition;
 }
 
-export interface Found {
-  readonly jobs: readonly FoundJob[];
+export interface LoadedJobs {
+  readonly jobs: readonly LoadedJob[];
   /** Whether any file had content. An empty list counts, because it is deliberate; an empty file does not. */
   readonly hasLists: boolean;
   /** Error messages, each prefixed with its file. */
@@ -27,11 +27,11 @@ export interface Found {
 }
 
 /** `paths` may contain directories, files, and `-` for stdin. */
-export async function findJobs(paths: readonly string[]): Promise<Found> {
+export async function loadJobs(paths: readonly string[]): Promise<LoadedJobs> {
   const faults: string[] = [];
   const ignored: string[] = [];
   const warnings: string[] = [];
-  const jobs = new Map<string, FoundJob>();
+  const jobs = new Map<string, LoadedJob>();
   let hasLists = false;
   for (const file of filesIn(paths, { ignored, faults })) {
     const inFile = await jobsIn(file, { faults, warnings });
@@ -40,23 +40,23 @@ export async function findJobs(paths: readonly string[]): Promise<Found> {
       const name = String(found.document['name']);
       const other = jobs.get(name);
       if (other === undefined) jobs.set(name, found);
-      else faults.push(`${await whereIs(found)}: job ${name} is already defined in ${await whereIs(other)}`);
+      else faults.push(`${await locationOf(found)}: job ${name} is already defined in ${await locationOf(other)}`);
     }
   }
   return { jobs: [...jobs.values()], hasLists, faults, ignored, warnings };
 }
 
 /** Returns a location such as `jobs/db.yaml:12`. */
-export async function whereIs({ file, place }: FoundJob, field?: string): Promise<string> {
-  return `${file === '-' ? 'standard input' : file}:${await lineOf(place, field)}`;
+export async function locationOf({ file, place }: LoadedJob, field?: string): Promise<string> {
+  return `${file === '-' ? 'standard input' : file}:${await lineNumberOf(place, field)}`;
 }
 
 const JOB_FILE = /\.(?:ya?ml|json)$/i;
 
-type Aside<Kind extends string> = Record<Kind, string[]>;
+type Collected<Kind extends string> = Record<Kind, string[]>;
 
 /** Lists job files in name order. Follows symlinks and visits each file once. */
-function filesIn(paths: readonly string[], { ignored, faults }: Aside<'ignored' | 'faults'>): readonly string[] {
+function filesIn(paths: readonly string[], { ignored, faults }: Collected<'ignored' | 'faults'>): readonly string[] {
   const files: string[] = [];
   const seen = new Set<string>();
   const visit = (path: string, isNamed: boolean): void => {
@@ -92,9 +92,9 @@ function filesIn(paths: readonly string[], { ignored, faults }: Aside<'ignored' 
 /** Returns undefined if the file is empty. */
 async function jobsIn(
   file: string,
-  { faults, warnings }: Aside<'faults' | 'warnings'>,
-): Promise<readonly FoundJob[] | undefined> {
-  const jobs: FoundJob[] = [];
+  { faults, warnings }: Collected<'faults' | 'warnings'>,
+): Promise<readonly LoadedJob[] | undefined> {
+  const jobs: LoadedJob[] = [];
   try {
     const text = readText(file, 'job file');
     const parsed = text.trim() === '' ? [] : await parseJobTexts(text, { file, what: file });
@@ -118,10 +118,10 @@ async function jobsIn(
 /** Returns undefined, and records an error, if the job fails client-side validation. */
 async function readJob(
   value: unknown,
-  at: Omit<FoundJob, 'document'>,
+  at: Omit<LoadedJob, 'document'>,
   faults: string[],
-): Promise<FoundJob | undefined> {
-  const where = (field?: string) => whereIs({ ...at, document: {} }, field);
+): Promise<LoadedJob | undefined> {
+  const where = (field?: string) => locationOf({ ...at, document: {} }, field);
   let document: Document;
   try {
     document = readDocument('a job', value);

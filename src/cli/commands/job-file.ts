@@ -8,12 +8,12 @@ import { withNearestName } from '../../base/nearest-name.ts';
 import { isJsonMap } from '../../jobs/field-kinds.ts';
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
 import { kindOf } from '../../jobs/options/executor-kinds.ts';
-import { parentsFirst } from '../../jobs/parents-first.ts';
+import { sortParentsFirst } from '../../jobs/parents-first.ts';
 import { parseSchedule } from '../../jobs/schedule.ts';
 import { type ClientFlags, type Document, readText } from './client-command.ts';
 import { fieldsOf, type JobFlags, REMOVED } from './job-options.ts';
 import { parseJobTexts } from './job-texts.ts';
-import { createVoice } from './voice.ts';
+import { createReporter } from './voice.ts';
 
 type PutFlags = JobFlags & Pick<ClientFlags, 'json'>;
 
@@ -25,7 +25,7 @@ export async function jobDocuments(file: string | undefined, flags: PutFlags): P
   const fields = fieldsOf(flags);
   const hasFlags = Object.keys(fields).length > 0;
   if (file === undefined) {
-    if (hasFlags) return [whole(withoutRemoved({ document: {}, fields }).fields)];
+    if (hasFlags) return [requireCompleteJob(withoutRemoved({ document: {}, fields }).fields)];
     const message = 'no job given: specify a file, - for standard input, or flags such as --name and --schedule';
     throw new CodedError('invalid', message);
   }
@@ -35,12 +35,12 @@ export async function jobDocuments(file: string | undefined, flags: PutFlags): P
     const document = readDocument(`job file ${file}`, value);
     const error = unknownFieldsError(document, `job file ${file}`);
     if (error !== undefined) throw error;
-    return [changed(document, fields)];
+    return [mergeFlags(document, fields)];
   }
   if (fields['name'] !== undefined)
     throw new CodedError('invalid', `job file ${file} contains a list: --name cannot be used with several jobs`);
   const documents = values.flat().map((item, place) => readDocument(`job file ${file}, job ${place + 1}`, item));
-  return parentsFirst(hasFlags ? documents.map((document) => changed(document, fields)) : documents);
+  return sortParentsFirst(hasFlags ? documents.map((document) => mergeFlags(document, fields)) : documents);
 }
 
 /** Hint for an unquoted schedule, whose remaining words look like file arguments. */
@@ -50,7 +50,7 @@ export const QUOTE_SCHEDULE = "a schedule with spaces must be quoted, as in --sc
  * Merges flags into a document. Existing `executor_config` options are kept when the flags replace only the command, or
  * set options without the executor's main one.
  */
-function changed(before: Document, given: Document): Document {
+function mergeFlags(before: Document, given: Document): Document {
   const { document, fields } = withoutRemoved({ document: before, fields: given });
   const { executor, executor_config: config } = document;
   const task = kindOf(String(executor))?.task;
@@ -67,7 +67,7 @@ function changed(before: Document, given: Document): Document {
 }
 
 /** Checks that the flags describe a whole job. Users may expect a partial update, or paste a crontab line. */
-function whole(fields: Document): Document {
+function requireCompleteJob(fields: Document): Document {
   if (fields['command'] !== undefined || fields['executor'] !== undefined) return fields;
   const name = fields['name'] ?? 'NAME';
   const parsed = parseSchedule(String(fields['schedule'] ?? '@manually'));
@@ -86,7 +86,7 @@ async function readValues(file: string, { name, schedule, json = false }: PutFla
   try {
     const parsed = await parseJobTexts(readText(file, 'job file'), { file, what: `job file ${file}` });
     if (parsed.length === 0) throw new CodedError('invalid', `job file ${file} holds no job`);
-    for (const doubt of parsed.flatMap(({ warnings = [] }) => warnings)) createVoice(json).warn(doubt);
+    for (const doubt of parsed.flatMap(({ warnings = [] }) => warnings)) createReporter(json).warn(doubt);
     return parsed.map(({ value }) => value);
   } catch (cause) {
     if (!(cause instanceof CodedError) || schedule === undefined) throw cause;
@@ -108,21 +108,21 @@ export function readDocument(subject: string, value: unknown): Document {
 function withoutQuotes(name: string, value: unknown): unknown {
   if (typeof value !== 'string') return value;
   if (NUMBERS.has(name) && /^[0-9]{1,15}$/.test(value)) return Number(value);
-  return TRUTHS.has(name) && /^(?:true|false)$/.test(value) ? value === 'true' : value;
+  return BOOLEANS.has(name) && /^(?:true|false)$/.test(value) ? value === 'true' : value;
 }
 
 const namesOf = (placeholder: RegExp): ReadonlySet<string> =>
   new Set(DOCUMENT_FIELDS.filter(({ kind }) => placeholder.test(kind.placeholder)).map(({ json }) => json));
 const NUMBERS = namesOf(/^<(?:.+\|)?n>$/);
-const TRUTHS = namesOf(/^$/);
+const BOOLEANS = namesOf(/^$/);
 
-interface Changed {
+interface FlagChanges {
   readonly document: Document;
   readonly fields: Document;
 }
 
 /** Applies removals such as `--tag zone-` to the document, and returns it with the fields that remain to be set. */
-function withoutRemoved({ document, fields }: Changed): Changed {
+function withoutRemoved({ document, fields }: FlagChanges): FlagChanges {
   const left: Record<string, unknown> = { ...document };
   const toSet: Record<string, unknown> = { ...fields };
   for (const [field, given] of Object.entries(fields)) {
@@ -130,7 +130,7 @@ function withoutRemoved({ document, fields }: Changed): Changed {
     if (removed.length === 0) continue;
     const map: Record<string, unknown> = { ...(isJsonMap(document[field]) ? document[field] : {}) };
     for (const name of removed) {
-      if (!Object.hasOwn(map, name)) throw missing(document, field, name, Object.keys(map));
+      if (!Object.hasOwn(map, name)) throw missingEntryError(document, field, name, Object.keys(map));
       delete map[name];
     }
     left[field] = map;
@@ -142,7 +142,7 @@ function withoutRemoved({ document, fields }: Changed): Changed {
   return { document: left, fields: toSet };
 }
 
-function missing(document: Document, field: string, name: string, known: readonly string[]): CodedError {
+function missingEntryError(document: Document, field: string, name: string, known: readonly string[]): CodedError {
   const has = known.length === 0 ? 'none' : known.join(', ');
   const job = typeof document['name'] === 'string' ? `job ${document['name']}: ` : '';
   return new CodedError('invalid', `${job}${field} has no ${withNearestName(name, known)} to remove; it has ${has}`);

@@ -2,10 +2,10 @@
 import { type Command, Option } from 'commander';
 import { parseExactly } from '../../base/json-parts.ts';
 import { parseItems, parseReply } from '../../client/client.ts';
-import { askList, askPages } from '../../client/pages.ts';
-import { acts, type ClientFlags, given, noteMore, textOf, wholeNumber } from './client-command.ts';
-import { shownOutput } from './ended-run.ts';
-import { duration, outputText, pastTime, table, when, zoneOfJob } from './output.ts';
+import { fetchList, fetchPages } from '../../client/pages.ts';
+import { type ClientFlags, cellText, definedFields, noteMore, sessionAction, wholeNumber } from './client-command.ts';
+import { formatOutput } from './ended-run.ts';
+import { duration, outputText, pastTime, relativeTime, table, zoneOfJob } from './output.ts';
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -26,7 +26,7 @@ function addExecutions(job: Command): void {
     .option('--limit <n>', `maximum number of executions (default: ${EXECUTIONS})`)
     .option('--output', "also show each execution's output and result")
     .addHelpText('after', '\nExamples:\n  carillon job executions backup --limit 5 --output');
-  acts<ExecutionsFlags>(executions, async (session, flags, name, id) => {
+  sessionAction<ExecutionsFlags>(executions, async (session, flags, name, id) => {
     const { ask, isJson, print } = session;
     if (id !== undefined) {
       const reply = await ask({ operation: 'execution', name, id });
@@ -42,11 +42,11 @@ function addExecutions(job: Command): void {
     // The table does not show output, so do not fetch it.
     const query = hasOutput ? {} : { output_size_limit: '0' };
     const end = wholeNumber('--limit', flags.limit ?? EXECUTIONS);
-    const reply = await askList(session, { operation: 'executions', name, query }, { end });
+    const reply = await fetchList(session, { operation: 'executions', name, query }, { end });
     const rows = parseItems(reply, parseExactly);
     print(isJson ? `${reply.text}\n` : executionTable(rows, await zoneOfJob(session, name)));
     for (const row of hasOutput && !isJson ? rows : []) {
-      print(`\n${textOf(row['id'])}\n`);
+      print(`\n${cellText(row['id'])}\n`);
       printOutput(row, print);
     }
     const total = Number(reply.header('X-Total-Count') ?? rows.length);
@@ -77,12 +77,12 @@ function waitingText(runs: number): string {
 function executionTable(rows: readonly Row[], zone: string | undefined): string {
   const nowMs = Date.now();
   const lines = rows.map((row) => [
-    textOf(row['id']),
-    textOf(row['node_name']),
-    textOf(row['attempt']),
-    textOf(row['outcome'] ?? 'running'),
-    textOf(row['exit_code'] ?? row['signal']),
-    when(row['started_at'], nowMs, zone),
+    cellText(row['id']),
+    cellText(row['node_name']),
+    cellText(row['attempt']),
+    cellText(row['outcome'] ?? 'running'),
+    cellText(row['exit_code'] ?? row['signal']),
+    relativeTime(row['started_at'], nowMs, zone),
     took(row),
   ]);
   return table(['ID', 'NODE', 'ATTEMPT', 'OUTCOME', 'EXIT', 'STARTED', 'TOOK'], lines, 'no executions');
@@ -95,12 +95,12 @@ function took(row: Row): string {
 }
 
 function printOutput(row: Row, print: (text: string) => void): void {
-  const { text, cut, ending } = shownOutput(row);
-  print(`${outputText([{ node: textOf(row['node_name']), output: text }])}${ending}`);
-  if (cut !== undefined) process.stderr.write(`${textOf(row['id'])}: ${cut}\n`);
+  const { text, cut, ending } = formatOutput(row);
+  print(`${outputText([{ node: cellText(row['node_name']), output: text }])}${ending}`);
+  if (cut !== undefined) process.stderr.write(`${cellText(row['id'])}: ${cut}\n`);
   // Otherwise the empty output would suggest that the job prints nothing.
-  if (textOf(row['outcome']) === '-')
-    process.stderr.write(`${textOf(row['id'])}: still running; its output is shown when it finishes\n`);
+  if (cellText(row['outcome']) === '-')
+    process.stderr.write(`${cellText(row['id'])}: still running; its output is shown when it finishes\n`);
 }
 
 interface FiresFlags extends ClientFlags {
@@ -123,13 +123,13 @@ function addFires(job: Command): void {
     .option('--to <time>', 'end of the period, in the same formats (default: now)')
     .option('--limit <n>', `maximum number of entries (default: ${FIRES})`)
     .addHelpText('after', '\nExample:\n  carillon job fires backup --from 72h');
-  acts<FiresFlags>(fires, async (session, { since, from = since, to, limit }, name = '') => {
+  sessionAction<FiresFlags>(fires, async (session, { since, from = since, to, limit }, name = '') => {
     const call = {
       operation: 'fires',
       name,
-      query: given({ from: from && pastTime('--from', from), to: to && pastTime('--to', to) }),
+      query: definedFields({ from: from && pastTime('--from', from), to: to && pastTime('--to', to) }),
     } as const;
-    const { items, next, text } = await askPages(session, call, wholeNumber('--limit', limit ?? FIRES));
+    const { items, next, text } = await fetchPages(session, call, wholeNumber('--limit', limit ?? FIRES));
     if (session.isJson) session.print(`${text}\n`);
     else session.print(firesTable(items, { name, where: session.where, zone: await zoneOfJob(session, name) }));
     if (next !== null) noteMore(session, 'there are more; --to and --limit show them', limit);
@@ -148,13 +148,13 @@ interface Shown {
 function firesTable(items: readonly Row[], { name, where, zone }: Shown): string {
   const nowMs = Date.now();
   const rows = items.map((item) => [
-    when(item['scheduled_at'] ?? item['first'], nowMs, zone),
-    item['last'] === undefined || item['last'] === item['first'] ? '-' : when(item['last'], nowMs, zone),
-    textOf(item['count'] ?? 1),
-    `${textOf(item['outcome'])}${item['made_up'] === true ? ', made up' : ''}`,
-    textOf(item['reason']),
+    relativeTime(item['scheduled_at'] ?? item['first'], nowMs, zone),
+    item['last'] === undefined || item['last'] === item['first'] ? '-' : relativeTime(item['last'], nowMs, zone),
+    cellText(item['count'] ?? 1),
+    `${cellText(item['outcome'])}${item['made_up'] === true ? ', made up' : ''}`,
+    cellText(item['reason']),
     typeof item['lateness_ms'] === 'number' ? duration(item['lateness_ms']) : '-',
-    textOf(item['run']),
+    cellText(item['run']),
   ]);
   const none = `no fires in that time; what ran by hand or after a parent shows: carillon job executions ${name}${where}`;
   return table(['SCHEDULED', 'UNTIL', 'COUNT', 'OUTCOME', 'REASON', 'LATE', 'RUN'], rows, none);

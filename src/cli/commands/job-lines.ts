@@ -2,7 +2,7 @@
 import type { Node } from 'yaml';
 
 /** A job's position in YAML or JSON text. */
-export interface JobPlace {
+export interface JobPosition {
   readonly text: string;
   /** Number of lines in the file before `text`. */
   readonly linesBefore: number;
@@ -13,7 +13,7 @@ export interface JobPlace {
 }
 
 /** `field` is a path such as `tags.role`. For a missing field, returns the line of its closest ancestor. */
-export async function lineOf({ text, linesBefore, document, item }: JobPlace, field = ''): Promise<number> {
+export async function lineNumberOf({ text, linesBefore, document, item }: JobPosition, field = ''): Promise<number> {
   const { isMap, isSeq, isScalar } = await import('yaml');
   const { roots, lines } = await parsed(text);
   const root = roots[document];

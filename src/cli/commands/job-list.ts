@@ -1,21 +1,21 @@
 /** `carillon job list`: each job's schedule, status, next run and counters. */
 import { type Command, Option } from 'commander';
 import { parseItems } from '../../client/client.ts';
-import { askList, askPages } from '../../client/pages.ts';
-import { startText } from '../../jobs/parents-first.ts';
+import { fetchList, fetchPages } from '../../client/pages.ts';
+import { describeTriggers } from '../../jobs/parents-first.ts';
 import {
-  acts,
   type ClientFlags,
+  cellText,
   collect,
   type Document,
-  given,
+  definedFields,
   noteMore,
   type Session,
-  textOf,
+  sessionAction,
   wholeNumber,
 } from './client-command.ts';
 import { metadataQuery } from './name-values.ts';
-import { duration, table, when } from './output.ts';
+import { duration, relativeTime, table } from './output.ts';
 import { isPaused, shortPauseText } from './pause-text.ts';
 import { nextTryText } from './waiting-note.ts';
 
@@ -47,27 +47,27 @@ export function addListCommand(job: Command): void {
     .option('--start <n>', 'skip the first n jobs')
     .option('--limit <n>', 'maximum number of jobs (default: all)')
     .addHelpText('after', '\nExample:\n  carillon job list --status failed --sort last_error --descending');
-  acts<ListFlags>(list, async (session, flags) => {
+  sessionAction<ListFlags>(list, async (session, flags) => {
     const { ask, isJson, print } = session;
     const start = wholeNumber('--start', flags.start ?? '0');
     const end = flags.limit === undefined ? undefined : start + wholeNumber('--limit', flags.limit);
-    const reply = await askList(session, { operation: 'list', query: listQuery(flags) }, { start, end });
+    const reply = await fetchList(session, { operation: 'list', query: listQuery(flags) }, { start, end });
     if (isJson) {
       print(`${reply.text}\n`);
       return 0;
     }
     const items = parseItems(reply);
     const nowMs = Date.now();
-    const going = await openRuns(ask, nowMs);
+    const active = await activeRuns(ask, nowMs);
     const rows = items.map((item) => [
-      textOf(item['name']),
-      textOf(startText(item)),
-      stateText(item, going.get(item['name'])),
+      cellText(item['name']),
+      cellText(describeTriggers(item)),
+      stateText(item, active.get(item['name'])),
       // A paused or quarantined job still has a next time, at which it will not run.
-      when(isPaused(item['paused'], nowMs) || 'quarantine' in item ? undefined : item['next'], nowMs),
-      when(later(item['last_success'], item['last_error']), nowMs),
-      textOf(item['success_count']),
-      textOf(item['error_count']),
+      relativeTime(isPaused(item['paused'], nowMs) || 'quarantine' in item ? undefined : item['next'], nowMs),
+      relativeTime(later(item['last_success'], item['last_error']), nowMs),
+      cellText(item['success_count']),
+      cellText(item['error_count']),
     ]);
     print(table(['NAME', 'SCHEDULE', 'STATUS', 'NEXT', 'LAST', 'OK', 'FAILED'], rows, 'no jobs'));
     const total = Number(reply.header('X-Total-Count') ?? items.length);
@@ -80,27 +80,27 @@ export function addListCommand(job: Command): void {
 const RUNNING_MAX = 10_000;
 
 /** Maps job names to `running`, or to the next retry time if no attempt is running. Empty if the request fails. */
-async function openRuns(ask: Session['ask'], nowMs: number): Promise<ReadonlyMap<unknown, string>> {
+async function activeRuns(ask: Session['ask'], nowMs: number): Promise<ReadonlyMap<unknown, string>> {
   const call = { operation: 'run-list', query: { state: 'running' } } as const;
-  const { items } = await askPages({ ask }, call, RUNNING_MAX).catch(() => ({ items: [] }));
+  const { items } = await fetchPages({ ask }, call, RUNNING_MAX).catch(() => ({ items: [] }));
   const texts = items.map((run) => [run['job'], nextTryText(run, nowMs) ?? 'running'] as const);
   // Sort `running` last, so that it wins in the map.
   return new Map(texts.sort(([, left], [, right]) => Number(left === 'running') - Number(right === 'running')));
 }
 
 /** Includes running and waiting runs, because a stuck job looks healthy judging by its finished runs. */
-function stateText(job: Document, going: string | undefined): string {
+function stateText(job: Document, active: string | undefined): string {
   const status = statusText(job);
-  const parts = [status === '-' ? undefined : status, going, waitingText(job)].filter((part) => part !== undefined);
+  const parts = [status === '-' ? undefined : status, active, waitingText(job)].filter((part) => part !== undefined);
   return parts.length === 0 ? '-' : parts.join(', ');
 }
 
-const LONG_MS = 60_000;
+const LONG_WAIT_MS = 60_000;
 
 /** Reports only long waits, which mean that the run cannot be placed or is paused. */
 function waitingText({ waiting_since: since }: Document): string | undefined {
   const forMs = typeof since === 'string' ? Date.now() - Date.parse(since) : 0;
-  return forMs < LONG_MS ? undefined : `waits for ${duration(forMs)}`;
+  return forMs < LONG_WAIT_MS ? undefined : `waits for ${duration(forMs)}`;
 }
 
 /** Whatever keeps a job from running takes precedence over the status of its last run. */
@@ -111,14 +111,14 @@ function statusText({ disabled, paused, zone, status, missed, parent_status: par
   if (parent === 'missing' || parent === 'disabled') return `parent is ${parent}`;
   if (parent === 'failed' || parent === 'partially_failed') return 'parent failed';
   const { reason } = (missed ?? {}) as { readonly reason?: unknown };
-  return reason === undefined ? textOf(status) : `missed: ${textOf(reason)}`;
+  return reason === undefined ? cellText(status) : `missed: ${cellText(reason)}`;
 }
 
 function listQuery(flags: ListFlags): Readonly<Record<string, string>> {
   const { search, status, enabled, sort, descending, label = [], metadata = [] } = flags;
   const disabled = enabled === true ? 'false' : flags.disabled === true ? 'true' : undefined;
   const order = descending === true ? 'DESC' : undefined;
-  const query = given({ q: search, status, disabled, _sort: sort, _order: order });
+  const query = definedFields({ q: search, status, disabled, _sort: sort, _order: order });
   return { ...query, ...metadataQuery([...label, ...metadata]) };
 }
 

@@ -1,9 +1,9 @@
 /** `carillon job missed`: lists scheduled times that did not run, for example after an outage or a pause. */
 import type { Command } from 'commander';
 import type { MissedLine } from '../../api/rows/job-answers.ts';
-import { acts, type ClientFlags, noteMore, wholeNumber } from './client-command.ts';
-import { addMissedOptions, type MissedFlags, missedLines, othersText, whyText } from './missed-lines.ts';
-import { pastTime, table, when } from './output.ts';
+import { type ClientFlags, noteMore, sessionAction, wholeNumber } from './client-command.ts';
+import { addMissedOptions, excludedText, fetchMissed, type MissedFlags, whyText } from './missed-lines.ts';
+import { pastTime, relativeTime, table } from './output.ts';
 
 interface ListFlags extends ClientFlags, MissedFlags {
   readonly since: string;
@@ -22,11 +22,11 @@ export function addMissed(job: Command): void {
   addMissedOptions(missed)
     .option('--limit <n>', `maximum number of entries (default: ${LIMIT})`)
     .addHelpText('after', '\nTo run the listed times: carillon job backfill --all --missing, with the same flags');
-  acts<ListFlags>(missed, async (session, { since, limit, ...flags }, name) => {
+  sessionAction<ListFlags>(missed, async (session, { since, limit, ...flags }, name) => {
     const { isJson, note, print } = session;
     const most = wholeNumber('--limit', limit ?? LIMIT);
     const from = pastTime('--since', since);
-    const lines = await missedLines(session, { ...flags, name, from }, { limit: String(Math.min(most + 1, 1_000)) });
+    const lines = await fetchMissed(session, { ...flags, name, from }, { limit: String(Math.min(most + 1, 1_000)) });
     const stretches = lines
       .flatMap(({ job: own, stretches: ofJob }) => ofJob.map((stretch) => ({ job: own, ...stretch })))
       .sort((left, right) => Date.parse(right.last) - Date.parse(left.last));
@@ -34,7 +34,7 @@ export function addMissed(job: Command): void {
     if (isJson) for (const time of newest) print(`${JSON.stringify(time)}\n`);
     else print(missedText(newest));
     if (stretches.length > most) noteMore(session, `${most} of ${stretches.length}; --limit shows more`, limit);
-    const others = othersText(lines);
+    const others = excludedText(lines);
     if (others !== '' && !isJson) note(others);
     return 0;
   });
@@ -44,8 +44,8 @@ function missedText(times: readonly ({ readonly job: string } & MissedLine['stre
   const nowMs = Date.now();
   const rows = times.map(({ job, first, last, count, ...why }) => [
     job,
-    when(first, nowMs),
-    last === first ? '-' : when(last, nowMs),
+    relativeTime(first, nowMs),
+    last === first ? '-' : relativeTime(last, nowMs),
     String(count),
     whyText(why),
   ]);

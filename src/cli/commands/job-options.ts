@@ -27,7 +27,7 @@ export function addJobOptions(command: Command): void {
     else if (LISTS.has(placeholder)) command.option(words, help, joined);
     else command.option(words, help);
   }
-  for (const [word, { name, placeholder }] of SYNONYMS) {
+  for (const [word, { name, placeholder }] of FLAG_ALIASES) {
     const option = new Option(`--${word} ${placeholder}`).hideHelp().conflicts(keyOf(name));
     command.addOption(placeholder === '<name=value>' ? option.argParser(collect) : option);
   }
@@ -44,7 +44,7 @@ function joined(text: string, earlier: string | undefined): string {
   return earlier === undefined ? text : `${earlier}, ${text}`;
 }
 
-const SYNONYMS = Object.entries({ cron: 'schedule', tz: 'timezone', label: 'metadata' }).flatMap(([word, meant]) =>
+const FLAG_ALIASES = Object.entries({ cron: 'schedule', tz: 'timezone', label: 'metadata' }).flatMap(([word, meant]) =>
   OPTIONS.filter(({ name }) => name === meant).map((option) => [word, option] as const),
 );
 
@@ -72,7 +72,7 @@ export function fieldsOf(flags: JobFlags): Record<string, unknown> {
   }
   const fields: Record<string, unknown> = {};
   for (const { json, placeholder, name } of OPTIONS) {
-    const synonym = SYNONYMS.find(([, option]) => option.name === name)?.[0] ?? '';
+    const synonym = FLAG_ALIASES.find(([, option]) => option.name === name)?.[0] ?? '';
     const given = flags[keyOf(name)] ?? flags[synonym];
     if (given === undefined) continue;
     // Node replaces invalid UTF-8 in arguments with U+FFFD.

@@ -3,8 +3,8 @@
  * would otherwise fire. An existing job keeps its current pause state, so a file can be applied repeatedly.
  */
 import { CodedError } from '../../base/errors.ts';
-import { isOfOneRequest, parseItems } from '../../client/client.ts';
-import { type Document, given, type Session, textOf } from './client-command.ts';
+import { isRequestError, parseItems } from '../../client/client.ts';
+import { cellText, type Document, definedFields, type Session } from './client-command.ts';
 import { metadataQuery } from './name-values.ts';
 import { isPaused, pauseText } from './pause-text.ts';
 
@@ -29,9 +29,9 @@ export async function withSharedPauses(
   if (parseItems(await ask({ operation: 'list', query: { _end: '1' } })).length > 0) return new Set(paused);
   const pauses = new Map(shared.map((document) => [pauseOf(document)?.['label'], pauseOf(document)]));
   for (const [label, pause] of pauses) {
-    const of = label === null ? { all: 'true' } : metadataQuery([textOf(label)]);
+    const of = label === null ? { all: 'true' } : metadataQuery([cellText(label)]);
     await ask({ operation: 'pause', query: { ...of, ...pauseQuery(pause) } });
-    const flags = label === null ? '--all' : `--label ${textOf(label)}`;
+    const flags = label === null ? '--all' : `--label ${cellText(label)}`;
     note(`${pauseText(pause)}, as in the source cluster; to resume them: carillon job resume ${flags}${where}`);
   }
   return new Set(paused.filter((document) => !shared.includes(document)));
@@ -45,14 +45,14 @@ export async function putPaused<Outcome extends { readonly isReplaced: boolean; 
 ): Promise<Outcome | CodedError> {
   const first = await put({ ...document, disabled: true });
   if (first instanceof CodedError) return first;
-  const name = textOf(document['name']);
+  const name = cellText(document['name']);
   const pause = pauseOf(document);
   // A shared pause in this cluster may already cover the job.
-  const isHeld = pause?.['label'] !== undefined && pauseOf(JSON.parse(first.text) as Document) !== undefined;
+  const isCovered = pause?.['label'] !== undefined && pauseOf(JSON.parse(first.text) as Document) !== undefined;
   try {
-    if (!isHeld) await ask({ operation: 'pause', name, query: pauseQuery(pause) });
+    if (!isCovered) await ask({ operation: 'pause', name, query: pauseQuery(pause) });
   } catch (error) {
-    if (!(error instanceof CodedError && isOfOneRequest(error))) throw error;
+    if (!(error instanceof CodedError && isRequestError(error))) throw error;
     return new CodedError(error.code, `job ${name} is stored, but disabled: it could not be paused: ${error.message}`);
   }
   const last = await put(document);
@@ -62,5 +62,5 @@ export async function putPaused<Outcome extends { readonly isReplaced: boolean; 
 function pauseQuery(pause: Document | undefined): Readonly<Record<string, string>> {
   const { reason, until } = pause ?? {};
   const text = (value: unknown) => (typeof value === 'string' && value !== '' ? value : undefined);
-  return given({ reason: text(reason), until: text(until) });
+  return definedFields({ reason: text(reason), until: text(until) });
 }

@@ -4,23 +4,23 @@
  */
 import type { PlannedJob } from '../../api/rows/job-answers.ts';
 import { CodedError } from '../../base/errors.ts';
-import { faultText, parseItems } from '../../client/client.ts';
-import { askList } from '../../client/pages.ts';
-import { parentsFirst, parentsIn } from '../../jobs/parents-first.ts';
+import { parseItems, validationErrorText } from '../../client/client.ts';
+import { fetchList } from '../../client/pages.ts';
+import { parentsIn, sortParentsFirst } from '../../jobs/parents-first.ts';
 import { LABEL } from '../import/former-jobs.ts';
-import { type Document, type Session, textOf } from './client-command.ts';
-import { type FoundJob, whereIs } from './job-directory.ts';
-import { partsOf } from './job-put.ts';
+import { cellText, type Document, type Session } from './client-command.ts';
+import { type LoadedJob, locationOf } from './job-directory.ts';
+import { batchesOf } from './job-put.ts';
 import { metadataQuery } from './name-values.ts';
 
 export interface PlannedPut {
-  readonly found: Pick<FoundJob, 'document' | 'file'>;
+  readonly found: Pick<LoadedJob, 'document' | 'file'>;
   readonly planned: PlannedJob;
 }
 
 /** Includes the position in the file, for error messages. */
-interface PlacedPut extends PlannedPut {
-  readonly found: FoundJob;
+interface LocatedPut extends PlannedPut {
+  readonly found: LoadedJob;
 }
 
 export interface JobPlan {
@@ -38,25 +38,25 @@ export interface JobPlan {
 /** If `labels` is given, jobs that have all of them and are in no file are pruned. */
 export async function planJobs(
   session: Session,
-  jobs: readonly FoundJob[],
+  jobs: readonly LoadedJob[],
   labels: readonly string[] | undefined,
 ): Promise<JobPlan> {
   const byDocument = new Map(jobs.map((found) => [found.document, found]));
-  const planned: PlacedPut[] = [];
-  for (const part of partsOf(parentsFirst(jobs.map(({ document }) => document)))) {
+  const planned: LocatedPut[] = [];
+  for (const part of batchesOf(sortParentsFirst(jobs.map(({ document }) => document)))) {
     for (const [place, item] of (await ask(session, part)).entries())
-      planned.push({ found: byDocument.get(part[place] as Document) as FoundJob, planned: item });
+      planned.push({ found: byDocument.get(part[place] as Document) as LoadedJob, planned: item });
   }
   const names = new Set(jobs.map(({ document }) => document['name']));
   const { removals, faults } =
     labels === undefined ? { removals: [], faults: [] } : await findRemovals(session, labels, names);
-  const refusals = await Promise.all(planned.map(faultsOf));
+  const refusals = await Promise.all(planned.map(errorsOf));
   return {
     puts: planned.filter(({ planned: { outcome } }) => outcome === 'created' || outcome === 'changed'),
     removals,
-    kept: planned.flatMap(({ planned: { disabled, name } }) => (disabled === true ? [textOf(name)] : [])),
+    kept: planned.flatMap(({ planned: { disabled, name } }) => (disabled === true ? [cellText(name)] : [])),
     unchanged: planned.filter(({ planned: { outcome } }) => outcome === 'unchanged').length,
-    faults: [...refusals.flat(), ...(await parentFaults(planned, removals)), ...faults],
+    faults: [...refusals.flat(), ...(await dependencyErrors(planned, removals)), ...faults],
   };
 }
 
@@ -72,22 +72,25 @@ async function ask(session: Session, part: readonly Document[]): Promise<readonl
   }
 }
 
-async function faultsOf({ found, planned: { name, problem, changes = [] } }: PlacedPut): Promise<readonly string[]> {
+async function errorsOf({ found, planned: { name, problem, changes = [] } }: LocatedPut): Promise<readonly string[]> {
   const moved = changes.find(({ field, before, after }) => field === `metadata.${LABEL}` && before && after);
   if (moved !== undefined)
     return [
-      `${await whereIs(found)}: job ${textOf(name)} already exists and comes from the crontab ${textOf(moved.before)}, not ${textOf(moved.after)}: import this one with --host, or delete that job first`,
+      `${await locationOf(found)}: job ${cellText(name)} already exists and comes from the crontab ${cellText(moved.before)}, not ${cellText(moved.after)}: import this one with --host, or delete that job first`,
     ];
   if (problem === undefined) return [];
   const { detail, errors = [] } = problem;
-  if (errors.length === 0) return [`${await whereIs(found)}: ${detail}`];
+  if (errors.length === 0) return [`${await locationOf(found)}: ${detail}`];
   const lines: string[] = [];
   for (const fault of errors)
-    lines.push(`${await whereIs(found, fault.field)}: job ${textOf(name)}: ${faultText(fault)}`);
+    lines.push(`${await locationOf(found, fault.field)}: job ${cellText(name)}: ${validationErrorText(fault)}`);
   return lines;
 }
 
-async function parentFaults(planned: readonly PlacedPut[], removals: readonly Document[]): Promise<readonly string[]> {
+async function dependencyErrors(
+  planned: readonly LocatedPut[],
+  removals: readonly Document[],
+): Promise<readonly string[]> {
   const removed = new Set(removals.map(({ name }) => name));
   const inFiles = new Map(planned.map(({ found }) => [String(found.document['name']), parentsIn(found.document)]));
   const known = new Set([...inFiles.keys(), ...planned.flatMap((put) => put.planned.parents ?? [])]);
@@ -99,14 +102,14 @@ async function parentFaults(planned: readonly PlacedPut[], removals: readonly Do
     const field = after === null ? 'parent_job' : 'after';
     const { parents: stored = [] } = now;
     // Stored dependencies apply only where no file overrides them.
-    const isStoredRing = stored.includes(name) && stored.every((one) => one === name || !inFiles.has(one));
-    const isRing = isStoredRing || ancestorsOf(found.document, inFiles).has(name);
+    const isStoredCycle = stored.includes(name) && stored.every((one) => one === name || !inFiles.has(one));
+    const isCycle = isStoredCycle || ancestorsOf(found.document, inFiles).has(name);
     for (const parent of parentsIn(found.document)) {
       const fault = known.has(parent) ? undefined : 'there is no such job, neither here nor in the cluster';
-      const ring = isRing ? 'the dependencies form a cycle' : undefined;
-      const reason = removed.has(parent) ? 'that job would be removed' : (fault ?? ring);
+      const cycle = isCycle ? 'the dependencies form a cycle' : undefined;
+      const reason = removed.has(parent) ? 'that job would be removed' : (fault ?? cycle);
       if (reason !== undefined)
-        faults.push(`${await whereIs(found, field)}: job ${name}: ${field} ${parent}: ${reason}`);
+        faults.push(`${await locationOf(found, field)}: job ${name}: ${field} ${parent}: ${reason}`);
     }
   }
   return faults;
@@ -130,13 +133,13 @@ async function findRemovals(
   labels: readonly string[],
   names: ReadonlySet<unknown>,
 ): Promise<Removals> {
-  const reply = await askList(session, { operation: 'list', query: metadataQuery(labels) }, {});
-  const removals = parentsFirst(parseItems(reply).filter(({ name }) => !names.has(name))).toReversed();
+  const reply = await fetchList(session, { operation: 'list', query: metadataQuery(labels) }, {});
+  const removals = sortParentsFirst(parseItems(reply).filter(({ name }) => !names.has(name))).toReversed();
   const gone = new Set(removals.map(({ name }) => name));
   const faults = removals.flatMap(({ name, dependent_jobs: children }) => {
     const left = ((children ?? []) as readonly string[]).filter((child) => !gone.has(child) && !names.has(child));
     if (left.length === 0) return [];
-    return [`job ${textOf(name)} cannot be removed: ${left.join(', ')} depends on it and would not be pruned`];
+    return [`job ${cellText(name)} cannot be removed: ${left.join(', ')} depends on it and would not be pruned`];
   });
   return { removals, faults };
 }

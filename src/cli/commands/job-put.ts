@@ -1,15 +1,15 @@
 /** Saves the jobs of `carillon job put` in batches, and reports the results in input order. */
-import { LIST_JOBS_MAX, TOGETHER_MAX } from '../../api/json-text.ts';
+import { JOBS_PER_ENTRY_MAX, LIST_JOBS_MAX } from '../../api/json-text.ts';
 import { unknownFieldsError } from '../../api/unknown-fields.ts';
 import { CodedError } from '../../base/errors.ts';
-import { failureOf, isOfOneRequest, type Problem, parseItems, parseReply } from '../../client/client.ts';
-import { afterText } from '../../jobs/parents-first.ts';
-import { type Document, type Session, textOf } from './client-command.ts';
+import { failureOf, isRequestError, type Problem, parseItems, parseReply } from '../../client/client.ts';
+import { describeDependencies } from '../../jobs/parents-first.ts';
+import { cellText, type Document, type Session } from './client-command.ts';
 import { putPaused, withSharedPauses } from './job-pauses.ts';
 import {
-  changedError,
-  isAsStored,
-  LOOKS_MAX,
+  conflictError,
+  LOOKUPS_MAX,
+  matchesStored,
   type StoredJobs,
   storedJob,
   storedJobs,
@@ -17,8 +17,8 @@ import {
   withVersions,
 } from './job-stored.ts';
 import { lostSettings } from './lost-settings.ts';
-import { when } from './output.ts';
-import { heldText } from './pause-text.ts';
+import { relativeTime } from './output.ts';
+import { pausedSuffix } from './pause-text.ts';
 
 /** Servers accept a third more; the margin is for the fields they add to each job. */
 const BYTES_PER_CALL = 384 * 1024;
@@ -36,10 +36,10 @@ export async function putJobs(
   { runOnCreate, isPiped }: PutOptions,
 ): Promise<number> {
   const isRead = isPiped && documents.length > 1 && documents.some((document) => 'modified_index' in document);
-  const putting: Putting = {
+  const context: PutContext = {
     ...(runOnCreate ? { query: { runoncreate: 'true' } } : {}),
     isPiped,
-    isLong: documents.length > LOOKS_MAX,
+    isLong: documents.length > LOOKUPS_MAX,
     ...(isRead ? { stored: await storedJobs(session, documents) } : {}),
     paused: await withSharedPauses(session, documents),
   };
@@ -47,17 +47,17 @@ export async function putJobs(
   let refused = 0;
   try {
     // One log entry per batch, so that an error can say exactly which jobs were stored.
-    for (const part of partsOf(documents, putting.paused, TOGETHER_MAX)) {
-      for (const outcome of await putKnown(session, part, putting)) {
+    for (const batch of batchesOf(documents, context.paused, JOBS_PER_ENTRY_MAX)) {
+      for (const outcome of await putKnown(session, batch, context)) {
         if (outcome instanceof CodedError) {
-          if (documents.length === 1 || !isOfOneRequest(outcome)) throw outcome;
+          if (documents.length === 1 || !isRequestError(outcome)) throw outcome;
           refused += 1;
           const subject = subjectOf(documents[stored + refused - 1]);
           const about = outcome.message.startsWith(subject) ? '' : `${subject}: `;
           session.fail(new CodedError(outcome.code, `${about}${outcome.message}`));
         } else {
           stored += 1;
-          tell(session, outcome);
+          reportStored(session, outcome);
         }
       }
     }
@@ -65,36 +65,36 @@ export async function putJobs(
     if (documents.length === 1 || !(error instanceof CodedError)) throw error;
     const next = subjectOf(documents[stored + refused]);
     const left = `${count(documents.length - stored - refused)} left, from ${next} on: put the list again`;
-    throw new CodedError(error.code, `${error.message}\n${sumOf(stored, refused)}, ${left}`, { cause: error });
+    throw new CodedError(error.code, `${error.message}\n${summaryText(stored, refused)}, ${left}`, { cause: error });
   }
-  if (refused > 0) throw new CodedError('invalid', sumOf(stored, refused));
+  if (refused > 0) throw new CodedError('invalid', summaryText(stored, refused));
   return 0;
 }
 
 /** Splits documents into batches within the server's limits. Each document in `alone` gets its own batch. */
-export function* partsOf(
+export function* batchesOf(
   documents: readonly Document[],
   alone: ReadonlySet<Document> = new Set(),
   jobsMax = LIST_JOBS_MAX,
 ): Iterable<readonly Document[]> {
-  let part: Document[] = [];
+  let batch: Document[] = [];
   let bytes = 0;
   for (const document of documents) {
     const ownBytes = Buffer.byteLength(JSON.stringify(document));
-    const isFull = part.length === jobsMax || bytes + ownBytes > BYTES_PER_CALL;
-    if (part.length > 0 && (isFull || alone.has(document) || alone.has(part[0] as Document))) {
-      yield part;
-      part = [];
+    const isFull = batch.length === jobsMax || bytes + ownBytes > BYTES_PER_CALL;
+    if (batch.length > 0 && (isFull || alone.has(document) || alone.has(batch[0] as Document))) {
+      yield batch;
+      batch = [];
       bytes = 0;
     }
-    part.push(document);
+    batch.push(document);
     bytes += ownBytes;
   }
-  if (part.length > 0) yield part;
+  if (batch.length > 0) yield batch;
 }
 
 /** Error codes, over HTTP and NATS, from older servers that do not support batches. */
-const UNKNOWN: ReadonlySet<string> = new Set(['not-found', 'no-leader']);
+const UNSUPPORTED_CODES: ReadonlySet<string> = new Set(['not-found', 'no-leader']);
 
 interface Stored {
   readonly job: Document;
@@ -107,7 +107,7 @@ interface Stored {
   readonly lost?: readonly string[];
 }
 
-interface Putting {
+interface PutContext {
   readonly query?: Readonly<Record<string, string>>;
   readonly isPiped: boolean;
   readonly isLong: boolean;
@@ -119,27 +119,27 @@ interface Putting {
 /** Like `putBatch`, but rejects jobs with unknown fields, which the server would silently drop. */
 async function putKnown(
   session: Session,
-  part: readonly Document[],
-  putting: Putting,
+  batch: readonly Document[],
+  context: PutContext,
 ): Promise<readonly (Stored | CodedError)[]> {
-  const errors = part.map((document) => unknownFieldsError(document, subjectOf(document)));
-  const known = part.filter((_document, place) => errors[place] === undefined);
-  const outcomes = known.length === 0 ? [] : [...(await putPart(session, known, putting))];
+  const errors = batch.map((document) => unknownFieldsError(document, subjectOf(document)));
+  const known = batch.filter((_document, place) => errors[place] === undefined);
+  const outcomes = known.length === 0 ? [] : [...(await putBatch(session, known, context))];
   return errors.map((error) => error ?? (outcomes.shift() as Stored | CodedError));
 }
 
 /** Returns one outcome per job. Throws errors that are not specific to a job. */
-async function putPart(
+async function putBatch(
   session: Session,
-  part: readonly Document[],
-  putting: Putting,
+  batch: readonly Document[],
+  context: PutContext,
 ): Promise<readonly (Stored | CodedError)[]> {
-  const before = await jobsBefore(session, part, putting);
-  const [first = {}] = part;
+  const before = await jobsBefore(session, batch, context);
+  const [first = {}] = batch;
   const outcomes =
-    part.length === 1 ? [await putAlone(session, first, putting)] : await putTogether(session, part, putting);
+    batch.length === 1 ? [await putSingle(session, first, context)] : await putTogether(session, batch, context);
   return outcomes.map((outcome, place) => {
-    const [was, wanted] = [before[place], part[place]];
+    const [was, wanted] = [before[place], batch[place]];
     if (outcome instanceof CodedError || was === undefined || wanted === undefined) return outcome;
     return { ...outcome, lost: lostSettings({ before: was, wanted, after: outcome.job }) };
   });
@@ -147,13 +147,13 @@ async function putPart(
 
 async function jobsBefore(
   session: Session,
-  part: readonly Document[],
-  { isPiped, isLong }: Putting,
+  batch: readonly Document[],
+  { isPiped, isLong }: PutContext,
 ): Promise<readonly (Document | undefined)[]> {
   // Skip the lookups for long lists, where the warnings would not be read.
   if (session.isJson || isLong) return [];
   return Promise.all(
-    part.map(async (document) => {
+    batch.map(async (document) => {
       // A setting missing from edited `job get` output was removed on purpose.
       if (isPiped && document['modified_index'] !== undefined) return undefined;
       // If the lookup fails, the save will report the problem.
@@ -164,39 +164,41 @@ async function jobsBefore(
 
 async function putTogether(
   session: Session,
-  part: readonly Document[],
-  putting: Putting,
+  batch: readonly Document[],
+  context: PutContext,
 ): Promise<readonly (Stored | CodedError)[]> {
-  const { query = {}, stored } = putting;
-  const versioned = stored && withVersions(part, stored);
+  const { query = {}, stored } = context;
+  const versioned = stored && withVersions(batch, stored);
   const call =
     versioned === undefined ? ({ operation: 'put-list', query } as const) : ({ operation: 'apply' } as const);
   // No batch operation supports both version checks and --run-on-create.
   const isOneByOne = versioned !== undefined && Object.keys(query).length > 0;
   const reply = isOneByOne
     ? undefined
-    : await session.ask({ ...call, body: JSON.stringify(versioned ?? part) }).catch((error: unknown) => {
-        if (!(error instanceof CodedError && UNKNOWN.has(error.code))) throw error;
+    : await session.ask({ ...call, body: JSON.stringify(versioned ?? batch) }).catch((error: unknown) => {
+        if (!(error instanceof CodedError && UNSUPPORTED_CODES.has(error.code))) throw error;
       });
   const outcomes: (Stored | CodedError)[] = [];
   for (const [place, item] of (reply === undefined ? [] : parseItems(reply)).entries()) {
     const outcome = readItem(item, session.where);
-    outcomes.push(outcome instanceof CodedError ? await refusedPut(session, part[place] ?? {}, outcome) : outcome);
+    outcomes.push(
+      outcome instanceof CodedError ? await resolveConflict(session, batch[place] ?? {}, outcome) : outcome,
+    );
   }
-  if (reply === undefined) for (const document of part) outcomes.push(await putAlone(session, document, putting));
+  if (reply === undefined) for (const document of batch) outcomes.push(await putSingle(session, document, context));
   return outcomes;
 }
 
 /** Treats a version conflict as success if the stored job already matches the document. */
-async function refusedPut(session: Session, document: Document, error: CodedError): Promise<Stored | CodedError> {
+async function resolveConflict(session: Session, document: Document, error: CodedError): Promise<Stored | CodedError> {
   if (error.code !== 'changed') return error;
-  const stored = (await isAsStored(session, document)) ? await storedJob(session, document) : undefined;
-  if (stored === undefined) return changedError(error, document, session.where);
+  const stored = (await matchesStored(session, document)) ? await storedJob(session, document) : undefined;
+  if (stored === undefined) return conflictError(error, document, session.where);
   return { job: stored, text: JSON.stringify(stored), isReplaced: true };
 }
 
-async function putAlone(session: Session, document: Document, putting: Putting): Promise<Stored | CodedError> {
-  const { query = {}, isPiped, paused } = putting;
+async function putSingle(session: Session, document: Document, context: PutContext): Promise<Stored | CodedError> {
+  const { query = {}, isPiped, paused } = context;
   const isRead = isPiped && document['modified_index'] !== undefined;
   const stored = isRead || paused.has(document) ? await storedJob(session, document) : undefined;
   const ifMatch = isRead ? versionOf(document, stored) : undefined;
@@ -208,8 +210,8 @@ async function putAlone(session: Session, document: Document, putting: Putting):
       const isReplaced = reply.header('Carillon-Replaced') === 'true';
       return { job: session.isJson ? {} : parseReply(reply), text: reply.text, isReplaced };
     } catch (error) {
-      if (!(error instanceof CodedError && isOfOneRequest(error))) throw error;
-      return refusedPut(session, document, error);
+      if (!(error instanceof CodedError && isRequestError(error))) throw error;
+      return resolveConflict(session, document, error);
     }
   };
   return paused.has(document) && stored === undefined ? putPaused(session, document, put) : put(document);
@@ -221,29 +223,32 @@ function readItem({ outcome, job, warnings, problem }: Document, where: string):
   return Array.isArray(warnings) ? { ...stored, warnings: warnings.join('; ') } : stored;
 }
 
-function tell({ isJson, print, warn, where }: Session, { job, text, isReplaced, warnings, lost = [] }: Stored): void {
+function reportStored(
+  { isJson, print, warn, where }: Session,
+  { job, text, isReplaced, warnings, lost = [] }: Stored,
+): void {
   if (warnings !== undefined) warn(`${subjectOf(job)}: ${warnings}`);
   if (isJson) return print(`${text}\n`);
   // Make an accidental overwrite visible.
   const place = isReplaced ? ' in place of the one before' : '';
-  print(`job ${textOf(job['name'])} is stored${place}, ${heldText(job) || nextText(job, where)}\n`);
+  print(`job ${cellText(job['name'])} is stored${place}, ${pausedSuffix(job) || nextText(job, where)}\n`);
   if (lost.length > 0) warn(`${subjectOf(job)}: the job lost: ${lost.join(', ')}`);
 }
 
 function subjectOf(document: Document | undefined): string {
-  return `job ${textOf(document?.['name'])}`;
+  return `job ${cellText(document?.['name'])}`;
 }
 
 function nextText(job: Document, where: string): string {
   if (job['disabled'] === true) return 'disabled';
-  const next = when(job['next'], Date.now(), job['zone']);
+  const next = relativeTime(job['next'], Date.now(), job['zone']);
   if (next !== '-') return `next ${next}`;
-  const parents = afterText(job);
+  const parents = describeDependencies(job);
   if (parents !== '') return `runs ${parents}`;
-  return `without a next time; to run it: carillon job run ${textOf(job['name'])}${where}`;
+  return `without a next time; to run it: carillon job run ${cellText(job['name'])}${where}`;
 }
 
-function sumOf(stored: number, refused: number): string {
+function summaryText(stored: number, refused: number): string {
   return `${stored} ${stored === 1 ? 'job is' : 'jobs are'} stored, ${count(refused)} refused`;
 }
 

@@ -1,23 +1,23 @@
 /** `carillon job run`: starts a run, prints its output, and exits with its exit code. */
 import { type Command, Option } from 'commander';
-import { WrittenJson, writeJson } from '../../api/json-text.ts';
+import { RawJson, writeJson } from '../../api/json-text.ts';
 import { CodedError } from '../../base/errors.ts';
 import { parseExactly } from '../../base/json-parts.ts';
 import { isJson } from '../../base/text.ts';
-import { type ClientCall, type ClientReply, isOfOneRequest, parseReply, RUN_TIMEOUT } from '../../client/client.ts';
+import { type ClientCall, type ClientReply, isRequestError, parseReply, RUN_TIMEOUT } from '../../client/client.ts';
 import { parseDuration } from '../../jobs/duration.ts';
 import { takesJson } from '../../jobs/options/executor-kinds.ts';
 import { isFinished, type RunState } from '../../jobs/run.ts';
 import { exitCodeOfRun, INTERRUPTED } from '../exit-codes.ts';
-import { acts, type ClientFlags, collect, type Session } from './client-command.ts';
-import { type RunAnswer, showEndedRun } from './ended-run.ts';
+import { type ClientFlags, collect, type Session, sessionAction } from './client-command.ts';
+import { printFinishedRun, type RunResponse } from './ended-run.ts';
 import { watchRun } from './logs-command.ts';
 import { pairs } from './name-values.ts';
-import { shownTime } from './output.ts';
-import { readTimeout, stopOnInterrupt, waitForRun, withPatience } from './run-wait.ts';
+import { formatTime } from './output.ts';
+import { readTimeout, stopOnInterrupt, waitForRun, withRetries } from './run-wait.ts';
 import { noteWaiting, waitText } from './waiting-note.ts';
 
-export interface RunChangeFlags {
+export interface OverrideFlags {
   readonly command?: string;
   readonly env?: readonly string[];
   readonly payload?: string;
@@ -27,7 +27,7 @@ export interface RunChangeFlags {
 }
 
 /** Flags for the run's start time, keys and priority. */
-interface TermFlags {
+interface EnqueueFlags {
   readonly at?: string;
   readonly delay?: string;
   readonly key?: string;
@@ -37,7 +37,7 @@ interface TermFlags {
   readonly priority?: string;
 }
 
-interface RunFlags extends ClientFlags, RunChangeFlags, TermFlags {
+interface RunFlags extends ClientFlags, OverrideFlags, EnqueueFlags {
   readonly wait: boolean;
   readonly timeout: string;
   readonly follow?: boolean;
@@ -102,7 +102,7 @@ Examples:
   carillon job run backup --json --timeout 10m
   carillon job run deploy --request-id "$CI_PIPELINE_ID" --again`,
     );
-  acts<RunFlags>(run, (session, flags, name) => runJob(session, name, flags));
+  sessionAction<RunFlags>(run, (session, flags, name) => runJob(session, name, flags));
 }
 
 interface RunCall extends ClientCall {
@@ -115,79 +115,79 @@ async function runJob(session: Session, name: string, flags: RunFlags): Promise<
   const isLive = flags.follow === true || (process.stdout.isTTY === true && !session.isJson);
   if (flags.again === true && flags.requestId === undefined)
     throw new CodedError('invalid', '--again requires --request-id');
-  const mayBeThere = flags.requestId !== undefined || flags.key !== undefined;
-  const isNamed = flags.wait && (isLive || flags.stopOnInterrupt === true || mayBeThere);
+  const mayExist = flags.requestId !== undefined || flags.key !== undefined;
+  const isNamed = flags.wait && (isLive || flags.stopOnInterrupt === true || mayExist);
   const job = isNamed || flags.payload !== undefined ? parseReply(await session.ask({ operation: 'get', name })) : {};
   // Only functions and workers take JSON; all other executors get the payload verbatim.
-  const given = changeOf(flags, takesJson(String(job['executor'])), termsOf(flags));
+  const given = overridesOf(flags, takesJson(String(job['executor'])), enqueueOptions(flags));
   const call: RunCall = { operation: 'run', name, ...given, requestId: flags.requestId ?? crypto.randomUUID() };
   const isLater = flags.at !== undefined || hasDelay(flags.delay ?? job['delay']);
-  if (!flags.wait || isLater) return beginRun(session, call, flags);
+  if (!flags.wait || isLater) return enqueueRun(session, call, flags);
   // An ephemeral job is deleted with its run, so only the request that started the run can return the result.
   return isNamed && job['ephemeral'] !== true
     ? followRun(session, call, flags, isLive)
     : awaitRun(session, call, flags, timeoutMs);
 }
 
-async function beginRun(session: Session, call: RunCall, flags: RunFlags): Promise<number> {
-  const begun = await beginOnce(session, call, flags);
-  session.print(`${session.isJson ? begun.text : runIn(begun).id}\n`);
+async function enqueueRun(session: Session, call: RunCall, flags: RunFlags): Promise<number> {
+  const started = await startOnce(session, call, flags);
+  session.print(`${session.isJson ? started.text : runIn(started).id}\n`);
   return 0;
 }
 
 /** Describes what the request changed in an existing delayed run with the same key. */
-function newsText(flags: RunFlags, { begins_at: begins }: RunAnswer, zone: unknown): string {
+function deduplicatedText(flags: RunFlags, { begins_at: begins }: RunResponse, zone: unknown): string {
   const { onSameKey = 'keep', at, delay } = flags;
-  const until = begins === undefined ? '' : ` until ${shownTime(Date.parse(begins), zone as string | undefined)}`;
-  const hasNews = onSameKey !== 'keep' && changeOf(flags).body !== undefined;
-  const given = hasNews ? 'it will start with the new input' : 'it will start with its original input';
+  const until = begins === undefined ? '' : ` until ${formatTime(Date.parse(begins), zone as string | undefined)}`;
+  const isUpdated = onSameKey !== 'keep' && overridesOf(flags).body !== undefined;
+  const given = isUpdated ? 'it will start with the new input' : 'it will start with its original input';
   const isTimeKept = onSameKey !== 'postpone' && (at ?? delay) !== undefined && begins !== undefined;
   return `${until}: ${given}${isTimeKept ? '; to move it to another time: --on-same-key postpone' : ''}`;
 }
 
 /** Starts the run, and notes if the request ID or key matched an existing one. */
-async function beginOnce(session: Session, call: RunCall, flags: RunFlags): Promise<ClientReply> {
+async function startOnce(session: Session, call: RunCall, flags: RunFlags): Promise<ClientReply> {
   const { requestId, again } = flags;
-  const begun = await begin(session, call);
-  if (parseReply(begun)['repeated'] !== true) return begun;
-  const { id, state } = runIn(begun);
+  const started = await startRun(session, call);
+  if (parseReply(started)['repeated'] !== true) return started;
+  const { id, state } = runIn(started);
   if (requestId === undefined) {
-    noteKey(session, begun, flags);
-    return begun;
+    noteKey(session, started, flags);
+    return started;
   }
   const hasFailed = isFinished(state as RunState) && state !== 'succeeded';
-  if (again === true && hasFailed) return begin(session, call, { again: id });
+  if (again === true && hasFailed) return startRun(session, call, { again: id });
   const advice = hasFailed ? '; to run the job once more, add --again' : '';
   session.note(`run ${id} was already started with this request ID, and is ${state}${advice}`);
-  return begun;
+  return started;
 }
 
 /** Reports a deduplicated run. If there is no key, the repeat was this command's own retry after a lost response. */
-function noteKey(session: Session, begun: ClientReply, flags: RunFlags): void {
-  const { key = parseReply(begun)['key'] } = flags;
-  const run = runIn(begun);
-  const news = run.state === 'delayed' ? newsText(flags, run, parseReply(begun)['zone']) : '';
+function noteKey(session: Session, started: ClientReply, flags: RunFlags): void {
+  const { key = parseReply(started)['key'] } = flags;
+  const run = runIn(started);
+  const news = run.state === 'delayed' ? deduplicatedText(flags, run, parseReply(started)['zone']) : '';
   if (key) session.note(`run ${run.id} has the key ${key}, and is ${run.state}${news}`);
 }
 
 /** Idempotent: repeating the request returns the same run. */
-function begin({ ask }: Session, call: RunCall, query: ClientCall['query'] = {}): Promise<ClientReply> {
+function startRun({ ask }: Session, call: RunCall, query: ClientCall['query'] = {}): Promise<ClientReply> {
   return ask({ ...call, query: { wait: 'false', ...query } }).catch((cause: unknown) => {
-    throw mayGoOn(call.name, cause);
+    throw withMayHaveStarted(call.name, cause);
   });
 }
 
 /** Starts the run and then waits by its ID, which allows streaming the output and stopping the run on Ctrl-C. */
 async function followRun(session: Session, call: RunCall, flags: RunFlags, isLive: boolean): Promise<number> {
-  const patient = withPatience(session);
+  const patient = withRetries(session);
   let id: string | undefined;
   if (flags.stopOnInterrupt !== true) process.once('SIGINT', () => interrupt(session, call.name, id));
-  id = runIn(await beginOnce(patient, call, flags)).id;
+  id = runIn(await startOnce(patient, call, flags)).id;
   if (flags.stopOnInterrupt === true) stopOnInterrupt(session, id);
   try {
     return await (isLive ? watchRun(patient, id, flags.timeout) : waitForRun(patient, id, flags.timeout));
   } catch (cause) {
-    if (!(cause instanceof CodedError) || cause.code === 'deadline' || isOfOneRequest(cause)) throw cause;
+    if (!(cause instanceof CodedError) || cause.code === 'deadline' || isRequestError(cause)) throw cause;
     const text = `${cause.message}\nrun ${id} may still be running; to wait for it: carillon run wait ${id}`;
     throw new CodedError(cause.code, text, { cause });
   }
@@ -195,27 +195,27 @@ async function followRun(session: Session, call: RunCall, flags: RunFlags, isLiv
 
 /** Starts the run and waits for it in a single request. */
 async function awaitRun(session: Session, call: RunCall, flags: RunFlags, timeoutMs: number): Promise<number> {
-  const beganMs = performance.now();
+  const startedMs = performance.now();
   const waiting = noteWaiting(session, call.name);
   const answer = session.ask({ ...call, query: { timeout: flags.timeout }, timeoutMs: timeoutMs + GRACE_MS });
   if (flags.stopOnInterrupt !== true) process.once('SIGINT', () => interrupt(session, call.name));
   // Fetch the ID only on the signal: an earlier second request could overtake the first, whose job might then be gone.
-  else stopOnInterrupt(session, async () => runIn(await begin(session, call)).id);
+  else stopOnInterrupt(session, async () => runIn(await startRun(session, call)).id);
   const reply = await answer
     .catch((cause: unknown) => {
-      throw mayGoOn(call.name, cause);
+      throw withMayHaveStarted(call.name, cause);
     })
     .finally(() => waiting.end());
   const run = runIn(reply);
   if (parseReply(reply)['repeated'] === true) noteKey(session, reply, flags);
   if (session.isJson) session.print(`${reply.text}\n`);
-  const isOver = performance.now() - beganMs >= timeoutMs;
+  const isOver = performance.now() - startedMs >= timeoutMs;
   if (run.state === 'delayed' && !isOver && flags.delay === undefined && (await isDelayed(session, call.name))) {
     if (!session.isJson) session.print(`${run.id}\n`);
     return 0;
   }
-  if (run.executions === undefined) return goesOn(session, { name: call.name, run, flags, isOver });
-  if (!session.isJson) showEndedRun(session, run);
+  if (run.executions === undefined) return throwUnfinished(session, { name: call.name, run, flags, isOver });
+  if (!session.isJson) printFinishedRun(session, run);
   return exitCodeOfRun(run.state, run.executions);
 }
 
@@ -228,26 +228,26 @@ function hasDelay(written: unknown): boolean {
   return (parseDuration(String(written ?? '')) ?? 0) > 0;
 }
 
-function runIn(reply: ClientReply): RunAnswer {
-  const run = parseReply(reply, parseExactly)['run'] as RunAnswer | undefined;
+function runIn(reply: ClientReply): RunResponse {
+  const run = parseReply(reply, parseExactly)['run'] as RunResponse | undefined;
   if (run !== undefined) return run;
   throw new CodedError('invalid', 'the response contains no run: does --url lead to a Carillon server?');
 }
 
-function termsOf({ at, delay, key, onSameKey, keyFor, concurrencyKey, priority }: TermFlags) {
+function enqueueOptions({ at, delay, key, onSameKey, keyFor, concurrencyKey, priority }: EnqueueFlags) {
   return { at, delay, key, on_same_key: onSameKey, key_for: keyFor, concurrency_key: concurrencyKey, priority };
 }
 
 /** Builds the request body with the per-run overrides. */
-export function changeOf(
-  { command, env, payload, input, tag, node }: RunChangeFlags,
+export function overridesOf(
+  { command, env, payload, input, tag, node }: OverrideFlags,
   isJsonPayload = false,
   terms: Readonly<Record<string, string | undefined>> = {},
 ): Pick<ClientCall, 'body'> {
   const change = writeJson({
     command,
     env: env && pairs('--env', env),
-    payload: isJsonPayload && payload !== undefined && isJson(payload) ? new WrittenJson(payload) : payload,
+    payload: isJsonPayload && payload !== undefined && isJson(payload) ? new RawJson(payload) : payload,
     inputs: input && pairs('--input', input),
     tags: tag && pairs('--tag', tag),
     node,
@@ -257,11 +257,11 @@ export function changeOf(
 }
 
 /** After a timeout or an unknown outcome, adds that the run may have started anyway. */
-function mayGoOn(name: string, cause: unknown): unknown {
+function withMayHaveStarted(name: string, cause: unknown): unknown {
   const isUnknown = cause instanceof CodedError && (cause.code === 'outcome-unknown' || cause.code === 'deadline');
   if (!isUnknown) return cause;
-  const look = `check on any available server with: carillon job executions ${name}`;
-  const text = `${cause.message}\nthe run of job ${name} may have started anyway; ${look}`;
+  const hint = `check on any available server with: carillon job executions ${name}`;
+  const text = `${cause.message}\nthe run of job ${name} may have started anyway; ${hint}`;
   return new CodedError(cause.code, text, { cause });
 }
 
@@ -277,25 +277,29 @@ function interrupt({ note, where, isJson }: Session, name: string, id?: string):
 }
 
 /** Throws for a run that is still unfinished. `isOver` means that the timeout has expired. */
-async function goesOn(
+async function throwUnfinished(
   session: Session,
-  asked: { readonly name: string; readonly run: RunAnswer; readonly flags: RunFlags; readonly isOver: boolean },
+  asked: { readonly name: string; readonly run: RunResponse; readonly flags: RunFlags; readonly isOver: boolean },
 ): Promise<never> {
   const { name, run, flags, isOver } = asked;
-  const look = `carillon run logs ${run.id} -f`;
-  const now = isOver ? await runNow(session, name, run) : run;
+  const hint = `carillon run logs ${run.id} -f`;
+  const now = isOver ? await currentState(session, name, run) : run;
   if (isOver && now.state === 'pending') {
     const words = `has not started within ${flags.timeout}: it ${waitText(now, session.where)}`;
     throw new CodedError('deadline', `run ${run.id} of job ${name} ${words}`);
   }
   const words = isOver
-    ? `has not finished within ${flags.timeout} and continues; follow it with: ${look}${session.where}`
-    : `continues, but this server is shutting down; follow it on another server with: ${look}`;
+    ? `has not finished within ${flags.timeout} and continues; follow it with: ${hint}${session.where}`
+    : `continues, but this server is shutting down; follow it on another server with: ${hint}`;
   throw new CodedError('deadline', `run ${run.id} of job ${name} ${words}`);
 }
 
 /** Fetches the current state; the response has only the state at the time the run was accepted. */
-async function runNow(session: Session, name: string, run: RunAnswer): Promise<Pick<RunAnswer, 'state' | 'reason'>> {
+async function currentState(
+  session: Session,
+  name: string,
+  run: RunResponse,
+): Promise<Pick<RunResponse, 'state' | 'reason'>> {
   const seen = await session.ask({ operation: 'run-get', name, id: run.id }).catch(() => undefined);
-  return seen === undefined ? run : (parseReply(seen) as unknown as RunAnswer);
+  return seen === undefined ? run : (parseReply(seen) as unknown as RunResponse);
 }

@@ -1,11 +1,11 @@
 /** Compares job documents with the stored jobs of the same name, for optimistic concurrency control. */
 import { CodedError } from '../../base/errors.ts';
 import { parseItems, parseReply } from '../../client/client.ts';
-import { askList } from '../../client/pages.ts';
-import { type Document, type Session, textOf } from './client-command.ts';
+import { fetchList } from '../../client/pages.ts';
+import { cellText, type Document, type Session } from './client-command.ts';
 
 export async function storedJob({ ask }: Pick<Session, 'ask'>, document: Document): Promise<Document | undefined> {
-  const name = textOf(document['name']);
+  const name = cellText(document['name']);
   try {
     return parseReply(await ask({ operation: 'get', name }));
   } catch (error) {
@@ -18,12 +18,12 @@ export async function storedJob({ ask }: Pick<Session, 'ask'>, document: Documen
 export type StoredJobs = ReadonlyMap<unknown, Document>;
 
 /** Above this many jobs, listing all is cheaper than individual lookups. */
-export const LOOKS_MAX = 100;
+export const LOOKUPS_MAX = 100;
 
 export async function storedJobs(session: Session, documents: readonly Document[]): Promise<StoredJobs> {
   const found =
-    documents.length > LOOKS_MAX
-      ? parseItems(await askList(session, { operation: 'list' }, {}))
+    documents.length > LOOKUPS_MAX
+      ? parseItems(await fetchList(session, { operation: 'list' }, {}))
       : await Promise.all(documents.map((document) => storedJob(session, document)));
   return new Map(found.flatMap((job) => (job === undefined ? [] : [[job['name'], job]])));
 }
@@ -45,7 +45,7 @@ export function withVersions(documents: readonly Document[], stored: StoredJobs)
 }
 
 /** Whether saving the document would change nothing. */
-export async function isAsStored({ ask }: Session, document: Document): Promise<boolean> {
+export async function matchesStored({ ask }: Session, document: Document): Promise<boolean> {
   // Older servers do not support `plan`.
   const reply = await ask({ operation: 'plan', body: JSON.stringify([document]) }).catch(() => undefined);
   return reply !== undefined && parseItems(reply)[0]?.['outcome'] === 'unchanged';
@@ -62,8 +62,12 @@ export function versionOf(document: Document, stored: Document | undefined): str
 }
 
 /** Adds advice to a version conflict error. */
-export function changedError({ code, message }: CodedError, document: Document | undefined, where: string): CodedError {
-  const again = `carillon job get ${textOf(document?.['name'])} --json${where} | … | carillon job put -${where}`;
+export function conflictError(
+  { code, message }: CodedError,
+  document: Document | undefined,
+  where: string,
+): CodedError {
+  const again = `carillon job get ${cellText(document?.['name'])} --json${where} | … | carillon job put -${where}`;
   const advice = 'To overwrite it anyway, pass a file instead of -. To edit the current version';
   return new CodedError(code, `${message}: nothing was stored. ${advice}: ${again}`);
 }

@@ -1,14 +1,14 @@
 /** Parses jobs from JSON or YAML. The format is detected from the content, because file extensions are unreliable. */
-import { withWrittenTexts } from '../../api/written-options.ts';
-import { describeForeign } from '../../base/foreign-text.ts';
+import { withRawTexts } from '../../api/written-options.ts';
+import { describeFormat } from '../../base/foreign-text.ts';
 import { parseJsonTexts } from '../../base/text.ts';
-import type { JobPlace } from './job-lines.ts';
+import type { JobPosition } from './job-lines.ts';
 import { parseYamlTexts } from './yaml-jobs.ts';
 
 export interface JobText {
   /** A job, or a list of jobs. */
   readonly value: unknown;
-  readonly place: Omit<JobPlace, 'item'>;
+  readonly place: Omit<JobPosition, 'item'>;
   readonly warnings?: readonly string[];
 }
 
@@ -21,28 +21,28 @@ interface TextSource {
 /** Throws `invalid` with the line number. */
 export async function parseJobTexts(text: string, { file, what }: TextSource): Promise<readonly JobText[]> {
   const isNamedYaml = /\.ya?ml$/i.test(file);
-  if (JSON_BEGIN.test(text)) {
+  if (JSON_START.test(text)) {
     try {
       return parseJson(text, what);
     } catch (error) {
       // It may be flow-style YAML.
       if (!isNamedYaml) throw error;
     }
-  } else if (!isNamedYaml && isNoYaml(text)) return parseJson(text, what);
+  } else if (!isNamedYaml && isNotYaml(text)) return parseJson(text, what);
   const parsed = await parseYamlTexts(text, what);
   return parsed.map((part) => ({
-    value: withWrittenTexts(part),
+    value: withRawTexts(part),
     place: { text, linesBefore: 0, document: part.document },
     warnings: part.warnings,
   }));
 }
 
 /** Matches after leading comments too, so that the JSON parser reports them. */
-const JSON_BEGIN = /^\s*(?:\/[/*].*\s+)*[{[]/;
+const JSON_START = /^\s*(?:\/[/*].*\s+)*[{[]/;
 
 /** For empty or foreign content, the JSON parser gives the better error. */
-function isNoYaml(text: string): boolean {
-  return text.trim() === '' || describeForeign(text)?.startsWith('YAML') === false;
+function isNotYaml(text: string): boolean {
+  return text.trim() === '' || describeFormat(text)?.startsWith('YAML') === false;
 }
 
 function parseJson(text: string, what: string): readonly JobText[] {
@@ -54,6 +54,6 @@ function parseJson(text: string, what: string): readonly JobText[] {
     const place = { text: part.text, linesBefore, document: 0 };
     linesBefore += part.text.split('\n').length - 1;
     offset = begin + part.text.length;
-    return { value: withWrittenTexts(part), place };
+    return { value: withRawTexts(part), place };
   });
 }

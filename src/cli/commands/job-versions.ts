@@ -3,8 +3,16 @@ import type { Command } from 'commander';
 import type { Version, WholeVersion } from '../../api/rows/audit-answers.ts';
 import { parseExactly } from '../../base/json-parts.ts';
 import { parseItems, parseReply } from '../../client/client.ts';
-import { acts, asks, type ClientFlags, given, type Session, textOf, wholeNumber } from './client-command.ts';
-import { changesText, table, when } from './output.ts';
+import {
+  type ClientFlags,
+  cellText,
+  definedFields,
+  requestAction,
+  type Session,
+  sessionAction,
+  wholeNumber,
+} from './client-command.ts';
+import { changesText, relativeTime, table } from './output.ts';
 
 interface VersionsFlags extends ClientFlags {
   readonly from?: string;
@@ -21,14 +29,14 @@ export function addVersions(job: Command): void {
       'after',
       '\nExamples:\n  carillon job versions backup\n  carillon job versions backup 1207 --from 1100\n  carillon job restore-version backup 1100',
     );
-  acts<VersionsFlags>(versions, async (session, { from }, name = '', version) => {
+  sessionAction<VersionsFlags>(versions, async (session, { from }, name = '', version) => {
     if (version !== undefined) return showVersion(session, { name, version, from });
     const reply = await session.ask({ operation: 'versions', name });
     const items = parseItems(reply) as unknown as readonly Version[];
     session.print(session.isJson ? `${reply.text}\n` : versionsTable(items, Date.now()));
     return 0;
   });
-  asks(
+  requestAction(
     job
       .command('restore-version')
       .description('roll a job back to an earlier version; works for deleted jobs too')
@@ -43,7 +51,7 @@ async function showVersion(
   { ask, isJson, print }: Session,
   { name, version, from }: { readonly name: string; readonly version: string; readonly from: string | undefined },
 ): Promise<number> {
-  const query = given({ from: from && numberOf(from, '--from') });
+  const query = definedFields({ from: from && numberOf(from, '--from') });
   const reply = await ask({ operation: 'version', name, id: numberOf(version), query });
   print(isJson ? `${reply.text}\n` : versionText(parseReply(reply, parseExactly) as unknown as WholeVersion));
   return 0;
@@ -56,22 +64,22 @@ function numberOf(text: string, argument = 'version'): string {
 function versionsTable(versions: readonly Version[], nowMs: number): string {
   const rows = versions.map((version, place) => [
     String(version.version),
-    when(version.at, nowMs),
-    textOf(version.by),
-    standingOf(version, nowMs),
-    place === versions.length - 1 ? '(the oldest that is kept)' : textOf(changesText(version.changes)),
+    relativeTime(version.at, nowMs),
+    cellText(version.by),
+    versionStatus(version, nowMs),
+    place === versions.length - 1 ? '(the oldest that is kept)' : cellText(changesText(version.changes)),
   ]);
   return table(['VERSION', 'SINCE', 'BY', 'STATUS', 'CHANGES'], rows, 'no versions');
 }
 
-function standingOf({ current, deleted_at: deletedAt, deleted_by: deletedBy }: Version, nowMs: number): string {
+function versionStatus({ current, deleted_at: deletedAt, deleted_by: deletedBy }: Version, nowMs: number): string {
   if (current) return 'current';
-  return deletedAt === undefined ? '-' : `deleted ${when(deletedAt, nowMs)} by ${textOf(deletedBy)}`;
+  return deletedAt === undefined ? '-' : `deleted ${relativeTime(deletedAt, nowMs)} by ${cellText(deletedBy)}`;
 }
 
 function versionText({ compared_with: other, changes, job }: WholeVersion): string {
   const differs = changes.map(({ field, before, after, secret }) =>
-    secret === true ? [field, '(not shown)', '(not shown)'] : [field, textOf(before), textOf(after)],
+    secret === true ? [field, '(not shown)', '(not shown)'] : [field, cellText(before), cellText(after)],
   );
   const difference =
     other === null ? '' : `${table(['CHANGED', `IN ${other}`, 'IN THIS'], differs, `as in ${other}`)}\n`;
@@ -79,7 +87,7 @@ function versionText({ compared_with: other, changes, job }: WholeVersion): stri
     difference +
     table(
       ['FIELD', 'VALUE'],
-      Object.entries(job).map(([name, value]) => [name, textOf(value)]),
+      Object.entries(job).map(([name, value]) => [name, cellText(value)]),
       '',
     )
   );

@@ -2,8 +2,8 @@
 import type { Command } from 'commander';
 import type { Run } from '../../api/rows/run-answers.ts';
 import { parseItems, parseReply } from '../../client/client.ts';
-import { acts, given, type Session, textOf } from './client-command.ts';
-import { shownTime, staleCaveat } from './output.ts';
+import { cellText, definedFields, type Session, sessionAction } from './client-command.ts';
+import { formatTime, staleCaveat } from './output.ts';
 
 interface Why {
   readonly time: string | null;
@@ -25,7 +25,7 @@ export function addWhy(job: Command): void {
       "a timestamp, or 03:00 for the most recent 03:00 in the job's time zone (default: the latest scheduled time)",
     )
     .addHelpText('after', '\nExamples:\n  carillon job why backup\n  carillon job why backup 03:00');
-  acts(why, async (session, _flags, name = '', ...words) => {
+  sessionAction(why, async (session, _flags, name = '', ...words) => {
     const time = words.length === 0 ? undefined : words.join(' ').replace(STEP_TIME, '$1');
     const reply = await ask(session, name, time);
     if (session.isJson) session.print(`${reply.text}\n`);
@@ -41,7 +41,7 @@ export function addWhy(job: Command): void {
 const STEP_TIME = /^(\d{1,2}:\d\d:\d\d)\.\d+$/;
 
 function ask(session: Session, name: string, time: string | undefined) {
-  return session.ask({ operation: 'why', name, query: given({ time }) });
+  return session.ask({ operation: 'why', name, query: definedFields({ time }) });
 }
 
 async function whyText(session: Session, name: string, why: Why): Promise<string> {
@@ -52,8 +52,8 @@ async function whyText(session: Session, name: string, why: Why): Promise<string
     const how = `run ${run.id}, started by ${run.cause}, went on then: ${run.state}`;
     return answerText(name, { ...why, answer: `${how}; its output: carillon run logs ${run.id}${session.where}` });
   }
-  const meant = parseReply(await ask(session, name, run.scheduled_at)) as unknown as Why;
-  return answerText(name, meant, `, whose run went on at ${shownTime(Date.parse(time), why.zone)}`);
+  const scheduledWhy = parseReply(await ask(session, name, run.scheduled_at)) as unknown as Why;
+  return answerText(name, scheduledWhy, `, whose run went on at ${formatTime(Date.parse(time), why.zone)}`);
 }
 
 const RUNS_MAX = 1_000;
@@ -71,15 +71,15 @@ async function runAt(session: Session, name: string, time: string): Promise<Run 
 
 /** `aside` is inserted after the time. */
 function answerText(name: string, { time, zone = 'UTC', answer, steps, run }: Why, aside = ''): string {
-  const about = time === null ? '' : shownTime(Date.parse(time), zone);
+  const about = time === null ? '' : formatTime(Date.parse(time), zone);
   const lines = steps.map(({ at, text }) => `  ${stepTime(Date.parse(at), zone, about)}  ${text}`);
   const id = run === null ? [] : [`  run ${run}`];
-  return `${[`job ${textOf(name)}${about && ` at ${about}`}${aside}: ${answer}`, ...lines, ...id].join('\n')}\n`;
+  return `${[`job ${cellText(name)}${about && ` at ${about}`}${aside}: ${answer}`, ...lines, ...id].join('\n')}\n`;
 }
 
 /** Formats a step's time in the job's zone, with the date only if it differs from that of the scheduled time. */
 function stepTime(atMs: number, zone: string, about: string): string {
-  const [date = '', clock = ''] = shownTime(atMs, zone).split('T');
+  const [date = '', clock = ''] = formatTime(atMs, zone).split('T');
   const text = `${clock.slice(0, 8)}.${String(atMs % 1_000).padStart(3, '0')}`;
   return about.startsWith(date) ? text : `${date}T${text}`;
 }

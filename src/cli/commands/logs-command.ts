@@ -4,12 +4,12 @@ import type { LogEvent } from '../../api/call.ts';
 import { gapText, OutputLines } from '../../api/output-text.ts';
 import { parseExactly } from '../../base/json-parts.ts';
 import { parseItems } from '../../client/client.ts';
-import { unbroken } from '../../client/patience.ts';
+import { resumableEvents } from '../../client/patience.ts';
 import { isFinished } from '../../jobs/run.ts';
 import { exitCodeOfRun } from '../exit-codes.ts';
-import { acts, type ClientFlags, given, type Session, textOf } from './client-command.ts';
-import { endText, resultLine, runEndText, showEndedRun } from './ended-run.ts';
-import { endOfRun } from './run-wait.ts';
+import { type ClientFlags, cellText, definedFields, type Session, sessionAction } from './client-command.ts';
+import { endText, printFinishedRun, resultLine, runEndText } from './ended-run.ts';
+import { waitUntilFinished } from './run-wait.ts';
 import { noteSilence } from './waiting-note.ts';
 
 interface LogsFlags extends ClientFlags {
@@ -22,14 +22,14 @@ export function addRunLogs(run: Command): void {
     .command('logs')
     .description("show a run's output")
     .argument('<run>', 'run ID, as printed by carillon job run --no-wait');
-  acts<LogsFlags>(withLogsFlags(logs), (session, flags, id) => showLogs(session, id, flags));
+  sessionAction<LogsFlags>(withLogsFlags(logs), (session, flags, id) => showLogs(session, id, flags));
 }
 
 export function addJobLogs(job: Command): void {
   const logs = job.command('logs').description("show the output of a job's latest run").argument('<name>', 'job name');
-  acts<LogsFlags>(withLogsFlags(logs), async (session, flags, name) => {
+  sessionAction<LogsFlags>(withLogsFlags(logs), async (session, flags, name) => {
     const [newest] = parseItems(await session.ask({ operation: 'runs', name, query: { _end: '1' } }));
-    if (newest !== undefined) return showLogs(session, textOf(newest['id']), flags);
+    if (newest !== undefined) return showLogs(session, cellText(newest['id']), flags);
     session.note(`job ${name} has not run yet; to run it: carillon job run ${name}${session.where}`);
     return 0;
   });
@@ -47,11 +47,11 @@ async function showLogs(
   { follow, node }: LogsFlags,
   printer = new LogPrinter(follow === true),
 ): Promise<number> {
-  const query = given({ follow: follow === true ? 'true' : undefined, node });
-  const heard = noteSilence(session, id);
-  for await (const { text } of unbroken(session, { operation: 'logs', id, query })) {
+  const query = definedFields({ follow: follow === true ? 'true' : undefined, node });
+  const onEvent = noteSilence(session, id);
+  for await (const { text } of resumableEvents(session, { operation: 'logs', id, query })) {
     // Over NATS, keep-alives arrive as `waiting` events.
-    if (!text.startsWith('{"type":"waiting"')) heard();
+    if (!text.startsWith('{"type":"waiting"')) onEvent();
     if (session.isJson) await write(process.stdout, `${text}\n`);
     else {
       const { output, note } = printer.print(parseExactly(text) as LogEvent);
@@ -69,9 +69,9 @@ export async function watchRun(session: Session, id: string, timeout?: string): 
   const printer = new LogPrinter(true);
   // Streaming can fail while the run continues (say, with too many targets); the final state is printed instead.
   const shown = showLogs(session, id, { follow: true }, printer).catch(() => undefined);
-  const { run } = await endOfRun(session, id, timeout);
+  const { run } = await waitUntilFinished(session, id, timeout);
   await shown;
-  if (!printer.hasPrinted && !session.isJson) showEndedRun(session, run);
+  if (!printer.hasPrinted && !session.isJson) printFinishedRun(session, run);
   return exitCodeOfRun(run.state, run.executions ?? []);
 }
 

@@ -1,9 +1,9 @@
 /** Detects settings that `job put` has dropped: it replaces the whole job, which users often do not expect. */
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
-import { retryPolicy, STANDARD_RETRY } from '../../jobs/retry.ts';
+import { DEFAULT_RETRY, retryPolicy } from '../../jobs/retry.ts';
 import type { Document } from './client-command.ts';
 
-export interface Replacing {
+export interface Replacement {
   readonly before: Document;
   /** The submitted document. A setting that it contains is never reported as lost. */
   readonly wanted: Document;
@@ -11,7 +11,7 @@ export interface Replacing {
 }
 
 /** Returns descriptions such as `retries 3` and `tags role=db`. */
-export function lostSettings({ before, wanted, after }: Replacing): readonly string[] {
+export function lostSettings({ before, wanted, after }: Replacement): readonly string[] {
   return DOCUMENT_FIELDS.flatMap(({ json, kind, standard }) => {
     const normal = standard === null ? null : kind.write(standard);
     const isSet = (value: unknown) => !isBlank(value) && value !== normal;
@@ -27,13 +27,13 @@ const REPLACED: ReadonlySet<string> = new Set(['command', 'executor', 'executor_
 const SECRET = 'env';
 
 /** Servers return every `retry` option; show only those that differ from the default. */
-const USUAL_RETRY = retryPolicy.write(STANDARD_RETRY) as Readonly<Record<string, unknown>>;
+const DEFAULT_RETRY_FIELDS = retryPolicy.write(DEFAULT_RETRY) as Readonly<Record<string, unknown>>;
 
 function shown(field: string, value: unknown): string {
   if (typeof value !== 'object' || value === null) return String(value);
   if (Array.isArray(value)) return value.join(' and ');
   const texts = Object.entries(value)
-    .filter(([name, own]) => field !== 'retry' || textOf(own) !== textOf(USUAL_RETRY[name]))
+    .filter(([name, own]) => field !== 'retry' || textOf(own) !== textOf(DEFAULT_RETRY_FIELDS[name]))
     .map(([name, own]) => (field === SECRET ? name : `${name}=${textOf(own)}`));
   return texts.join(' ');
 }

@@ -4,7 +4,7 @@ import { nearestName } from '../../base/nearest-name.ts';
 import type { Client } from '../../client/client.ts';
 
 /** Returns '' if no known name is close. */
-export function meantText(name: string, known: readonly string[]): string {
+export function didYouMean(name: string, known: readonly string[]): string {
   const nearest = nearestName(name, known);
   return nearest === undefined ? '' : `; did you mean '${nearest}'?`;
 }
@@ -25,7 +25,7 @@ const LISTS: Readonly<Record<string, string>> = {
 const NO_SUCH = new RegExp(`^${noSuch(`(${Object.keys(LISTS).join('|')})`, '(.+)')}$`);
 
 /** Extends a not-found error with the closest job name or the command that lists all names. */
-export async function withMeantJob(failure: unknown, { client, where }: Asking): Promise<unknown> {
+export async function withSuggestion(failure: unknown, { client, where }: Lookup): Promise<unknown> {
   const message = failure instanceof CodedError ? failure.message : '';
   const [, kind = '', name = ''] = NO_SUCH.exec(message) ?? [];
   if (name === '') return failure;
@@ -34,11 +34,11 @@ export async function withMeantJob(failure: unknown, { client, where }: Asking):
   const advice =
     kind === 'run' && known.includes(name)
       ? `; it is a job, and ${list} --job ${name} lists its runs`
-      : (kind === 'job' && meantText(name, known)) || `; ${list} shows all`;
+      : (kind === 'job' && didYouMean(name, known)) || `; ${list} shows all`;
   return new CodedError('not-found', `${message}${advice}`, { cause: failure });
 }
 
-interface Asking {
+interface Lookup {
   readonly client: Client;
   /** The connection flags to append to a suggested command. */
   readonly where: string;

@@ -2,8 +2,8 @@
 import type { Command } from 'commander';
 import type { Messages, Tested, WaitingMessage } from '../../api/rows/message-answers.ts';
 import { parseItems, parseReply } from '../../client/client.ts';
-import { acts, asks, type ClientFlags, clientGroup, given } from './client-command.ts';
-import { table, when } from './output.ts';
+import { type ClientFlags, clientGroup, definedFields, requestAction, sessionAction } from './client-command.ts';
+import { relativeTime, table } from './output.ts';
 
 interface TestFlags extends ClientFlags {
   readonly job?: string;
@@ -11,19 +11,19 @@ interface TestFlags extends ClientFlags {
 
 export function messageCommands(): Command {
   const message = clientGroup('message', 'inspect and test job notifications').alias('notification');
-  asks(
+  requestAction(
     message.command('list').description('list undelivered notifications and why they failed'),
     () => ({ operation: 'message-list' }),
     (reply) => messagesText(parseReply(reply) as unknown as Messages, Date.now()),
   );
-  acts<TestFlags>(
+  sessionAction<TestFlags>(
     message
       .command('test')
       .description('send a test notification to each receiver, from the server you connect to')
       .option('--job <name>', "send only to this job's receivers")
       .addHelpText('after', '\nExample:\n  carillon message test --job backup'),
     async ({ ask, isJson, print, where }, { job }) => {
-      const reply = await ask({ operation: 'message-test', query: given({ job }) });
+      const reply = await ask({ operation: 'message-test', query: definedFields({ job }) });
       const tested = parseItems(reply) as unknown as readonly Tested[];
       print(isJson ? `${reply.text}\n` : testedText(tested, job, where));
       return tested.length === 0 || tested.some(({ error }) => error !== null) ? 1 : 0;
@@ -36,7 +36,7 @@ function messagesText({ given_up: givenUp, waiting, items }: Messages, nowMs: nu
   const rows = items.map((item) => [
     item.job,
     item.what,
-    when(item.since, nowMs),
+    relativeTime(item.since, nowMs),
     nextText(item, nowMs),
     whyText(item),
   ]);
@@ -47,7 +47,7 @@ function messagesText({ given_up: givenUp, waiting, items }: Messages, nowMs: nu
 
 function nextText({ next_try_at: next, tries }: WaitingMessage, nowMs: number): string {
   if (next === null) return `given up after ${tries} tries`;
-  return when(next, nowMs);
+  return relativeTime(next, nowMs);
 }
 
 function whyText({ undelivered }: WaitingMessage): string {

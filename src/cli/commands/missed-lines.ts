@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import type { MissedLine } from '../../api/rows/job-answers.ts';
 import { parseItems } from '../../client/client.ts';
 import { isTooLarge } from '../../client/pages.ts';
-import { given, type Session } from './client-command.ts';
+import { definedFields, type Session } from './client-command.ts';
 import { metadataQuery } from './name-values.ts';
 
 export interface MissedFlags {
@@ -14,7 +14,7 @@ export interface MissedFlags {
 }
 
 /** `from` and `to` are passed as typed, because the server resolves them in the job's or the cluster's time zone. */
-export interface MissedWish extends MissedFlags {
+export interface MissedQuery extends MissedFlags {
   readonly name?: string | undefined;
   readonly from: string;
   readonly to?: string | undefined;
@@ -31,12 +31,12 @@ export function addMissedOptions(command: Command): Command {
 const JOBS_PER_CALL = 500;
 
 /** Returns one summary per job that has missed times, including times that the flags exclude. */
-export async function missedLines(
+export async function fetchMissed(
   { ask }: Pick<Session, 'ask'>,
-  { name, label, from, to, ...flags }: MissedWish,
+  { name, label, from, to, ...flags }: MissedQuery,
   extra: Readonly<Record<string, string>> = {},
 ): Promise<readonly MissedLine[]> {
-  const query = { ...given({ from, to, also: alsoOf(flags) }), ...extra };
+  const query = { ...definedFields({ from, to, also: alsoOf(flags) }), ...extra };
   if (name !== undefined) return parseLines(await ask({ operation: 'missed', name, query }));
   const lines: MissedLine[] = [];
   for (let [start, jobs, size] = [0, 1, JOBS_PER_CALL]; start < jobs; ) {
@@ -69,7 +69,7 @@ function alsoOf({ paused, restored, skipped }: MissedFlags): string | undefined 
 }
 
 /** Describes the excluded times and the flags that would include them. Returns '' if there are none. */
-export function othersText(lines: readonly MissedLine[]): string {
+export function excludedText(lines: readonly MissedLine[]): string {
   const sum = (kind: keyof MissedLine['others']) => lines.reduce((total, { others }) => total + others[kind], 0);
   const texts = [
     [sum('paused'), '--paused', 'skipped by a pause'],

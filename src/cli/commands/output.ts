@@ -6,7 +6,7 @@ import { CodedError } from '../../base/errors.ts';
 import { type ClientReply, parseReply } from '../../client/client.ts';
 import { writeInstant, writeInstantIn } from '../../jobs/instant.ts';
 import { readStaleness } from '../../jobs/staleness.ts';
-import { type Session, textOf } from './client-command.ts';
+import { cellText, type Session } from './client-command.ts';
 
 /** Formats aligned columns under a header, or prints `empty` if there are no rows. */
 export function table(header: readonly string[], rows: readonly (readonly string[])[], empty: string): string {
@@ -23,13 +23,13 @@ export function table(header: readonly string[], rows: readonly (readonly string
 }
 
 /** Formats a time as `in 1m 30s (2026-11-25T12:02:00Z)`, or `-` for never. For `zone`, see `formatTime`. */
-export function when(instant: unknown, nowMs: number, zone?: unknown): string {
+export function relativeTime(instant: unknown, nowMs: number, zone?: unknown): string {
   if (typeof instant !== 'string' || instant.startsWith('0001-')) return '-';
   const ms = Date.parse(instant);
   if (Number.isNaN(ms)) return instant;
   const distance = duration(Math.abs(ms - nowMs));
   const relative = Math.abs(ms - nowMs) < 1_000 ? 'now' : ms > nowMs ? `in ${distance}` : `${distance} ago`;
-  const time = shownTime(Math.floor(ms / 1_000) * 1_000, typeof zone === 'string' ? zone : undefined);
+  const time = formatTime(Math.floor(ms / 1_000) * 1_000, typeof zone === 'string' ? zone : undefined);
   return `${relative} (${time})`;
 }
 
@@ -82,7 +82,7 @@ function widthOf(text: string): number {
  * Formats a time as RFC 3339 with an offset, which every command accepts as one argument. Pass the job's zone for
  * output about one job; the default is the local zone.
  */
-export function shownTime(instantMs: number, zone?: string): string {
+export function formatTime(instantMs: number, zone?: string): string {
   const offsetMs = zone === undefined ? -60_000 * new Date(instantMs).getTimezoneOffset() : offsetIn(zone, instantMs);
   if (offsetMs === 0) return writeInstant(instantMs);
   return writeInstantIn(instantMs, { zone: '', transitionsMs: [], offsetsMs: [offsetMs] });
@@ -92,7 +92,7 @@ export function shownTime(instantMs: number, zone?: string): string {
 export function staleCaveat({ header }: ClientReply, zone?: string): string {
   const staleness = readStaleness(header);
   if (staleness === null) return '';
-  const period = staleness.asOfMs === null ? 'recently' : `after ${shownTime(staleness.asOfMs, zone)}`;
+  const period = staleness.asOfMs === null ? 'recently' : `after ${formatTime(staleness.asOfMs, zone)}`;
   return `this server does not know what happened ${period}: runs may have failed or been missed\n`;
 }
 
@@ -104,25 +104,25 @@ export async function zoneOfJob({ ask }: Pick<Session, 'ask'>, name: string): Pr
 
 /** Validates a time flag. The server would read `--since 24` as milliseconds since 1970. */
 export function pastTime(flag: string, text: string): string {
-  mustHaveUnit(flag, text);
+  requireUnit(flag, text);
   return text;
 }
 
 /** Rejects a small number without a unit, which is ambiguous. */
-export function mustHaveUnit(flag: string, text: string): void {
+export function requireUnit(flag: string, text: string): void {
   if (!/^[1-9][0-9]{0,4}$/.test(text)) return;
   throw new CodedError('invalid', `${flag} ${text}: has no unit; write ${text}s, ${text}m or ${text}h`);
 }
 
 function offsetIn(zone: string, instantMs: number): number {
-  const text = clockOf(zone)?.format(instantMs) ?? '';
+  const text = formatterFor(zone)?.format(instantMs) ?? '';
   const [, sign, hours, minutes] = /([+-])(\d\d):(\d\d)/.exec(text) ?? [];
   if (sign === undefined) return 0;
   return (sign === '-' ? -60_000 : 60_000) * (60 * Number(hours) + Number(minutes));
 }
 
 /** Caches the last formatter, because creating one is slow. Returns undefined for an unknown zone. */
-function clockOf(zone: string): Intl.DateTimeFormat | undefined {
+function formatterFor(zone: string): Intl.DateTimeFormat | undefined {
   if (last?.zone === zone) return last.clock;
   let clock: Intl.DateTimeFormat | undefined;
   try {
@@ -152,5 +152,5 @@ function changeText({ field, before, after, secret }: FieldChange): string {
 }
 
 function shown(value: unknown): string {
-  return shorten(textOf(value), VALUE_MAX);
+  return shorten(cellText(value), VALUE_MAX);
 }

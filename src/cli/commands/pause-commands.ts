@@ -2,8 +2,15 @@
 import type { Command } from 'commander';
 import { CodedError } from '../../base/errors.ts';
 import { parseItems, parseReply } from '../../client/client.ts';
-import { askList, askPages } from '../../client/pages.ts';
-import { asks, type ClientFlags, type Document, given, type Session, textOf } from './client-command.ts';
+import { fetchList, fetchPages } from '../../client/pages.ts';
+import {
+  type ClientFlags,
+  cellText,
+  type Document,
+  definedFields,
+  requestAction,
+  type Session,
+} from './client-command.ts';
 import { metadataQuery } from './name-values.ts';
 import { isPaused, pauseText } from './pause-text.ts';
 
@@ -35,7 +42,7 @@ export function addPauseCommands(job: Command): void {
       .argument('[name...]', 'job names')
       .option('--label <name=value>', 'all jobs with this label, including those created later')
       .option('--all', 'all jobs');
-    asks<PauseFlags>(
+    requestAction<PauseFlags>(
       command,
       ({ reason, until, label, all }, name) => {
         // --label may be combined with --all, and narrows it.
@@ -44,7 +51,7 @@ export function addPauseCommands(job: Command): void {
         return {
           operation: command === pause ? 'pause' : 'resume',
           ...(name === undefined ? {} : { name }),
-          query: given({
+          query: definedFields({
             reason,
             until,
             ...(label === undefined && all === true ? { all: 'true' } : metadataQuery(label)),
@@ -58,11 +65,11 @@ export function addPauseCommands(job: Command): void {
           const pauses = parseItems(reply);
           const isAny = pauses.length > 0;
           const left = sharedText(pauses) + (isAny && command === pause ? '' : await stillPausedText(session, isAny));
-          const open = command === pause ? await openRunsText(session, undefined, label) : '';
-          return left + open + (await nobodyText(ask, label));
+          const open = command === pause ? await activeRunsText(session, undefined, label) : '';
+          return left + open + (await unmatchedLabelText(ask, label));
         }
         const job = parseReply(reply);
-        if (command === pause) return `${jobText(name, job)}\n${await openRunsText(session, name, undefined)}`;
+        if (command === pause) return `${jobText(name, job)}\n${await activeRunsText(session, name, undefined)}`;
         return `${jobText(name, job)}${resumeAdvice(job['paused'], where)}\n`;
       },
     );
@@ -70,7 +77,7 @@ export function addPauseCommands(job: Command): void {
 }
 
 /** Warns if no job has the label, which may be a typo. */
-async function nobodyText(ask: Session['ask'], label: string | undefined): Promise<string> {
+async function unmatchedLabelText(ask: Session['ask'], label: string | undefined): Promise<string> {
   if (label === undefined) return '';
   const jobs = parseItems(await ask({ operation: 'list', query: { ...metadataQuery(label), _end: '1' } }));
   return jobs.length > 0 ? '' : `no job has ${label} now\n`;
@@ -86,15 +93,15 @@ function jobText(name: string, { paused, zone }: Document): string {
 function resumeAdvice(paused: unknown, where: string): string {
   if (!isPaused(paused, Date.now())) return '';
   const { label } = paused as Document;
-  return `; to resume them: carillon job resume ${label === null ? '--all' : `--label ${textOf(label)}`}${where}`;
+  return `; to resume them: carillon job resume ${label === null ? '--all' : `--label ${cellText(label)}`}${where}`;
 }
 
 /** Lists jobs that are still paused individually. `isAny` is true if shared pauses remain too. */
 async function stillPausedText(session: Session, isAny: boolean): Promise<string> {
-  const jobs = parseItems(await askList(session, { operation: 'list' }, {}));
+  const jobs = parseItems(await fetchList(session, { operation: 'list' }, {}));
   const isByName = ({ paused }: Document) =>
     isPaused(paused, Date.now()) && (paused as Document)['label'] === undefined;
-  const names = jobs.filter(isByName).map(({ name }) => textOf(name));
+  const names = jobs.filter(isByName).map(({ name }) => cellText(name));
   if (names.length > 0) return `paused by name, and still so: ${names.join(', ')}\n`;
   return isAny ? '' : 'no job is paused any more\n';
 }
@@ -104,24 +111,30 @@ function sharedText(pauses: readonly Document[]): string {
 }
 
 /** Summarizes the active runs: pending runs and retries wait for the pause to end, running ones continue. */
-async function openRunsText(session: Session, name: string | undefined, label: string | undefined): Promise<string> {
+async function activeRunsText(session: Session, name: string | undefined, label: string | undefined): Promise<string> {
   const query = {
     state: 'pending,running',
     consistent: 'true',
     ...metadataQuery(label),
-    ...given({ job: name }),
+    ...definedFields({ job: name }),
   };
-  const found = await askPages(session, { operation: 'run-list', query }, RUNS_MAX).catch((error: unknown) => {
+  const found = await fetchPages(session, { operation: 'run-list', query }, RUNS_MAX).catch((error: unknown) => {
     if (!(error instanceof CodedError)) throw error;
     // The pause itself has succeeded.
     session.note(`the active runs could not be counted: ${error.message}`);
   });
   const items = found?.items ?? [];
-  const held = items.filter(({ state, next_try_at: next }) => state === 'pending' || typeof next === 'string').length;
-  const going = items.length - held;
+  const waitingCount = items.filter(
+    ({ state, next_try_at: next }) => state === 'pending' || typeof next === 'string',
+  ).length;
+  const runningCount = items.length - waitingCount;
   const parts = [
-    ...(held === 0 ? [] : [`${held} ${held === 1 ? 'run that waits is' : 'runs that wait are'} held until then`]),
-    ...(going === 0 ? [] : [`${going} ${going === 1 ? 'run goes' : 'runs go'} on (carillon run list --state running)`]),
+    ...(waitingCount === 0
+      ? []
+      : [`${waitingCount} ${waitingCount === 1 ? 'run that waits is' : 'runs that wait are'} held until then`]),
+    ...(runningCount === 0
+      ? []
+      : [`${runningCount} ${runningCount === 1 ? 'run goes' : 'runs go'} on (carillon run list --state running)`]),
   ];
   return parts.length === 0 ? '' : `${parts.join('; ')}\n`;
 }

@@ -1,7 +1,7 @@
 /** Formats pauses. */
 import { parentsIn } from '../../jobs/parents-first.ts';
-import { type Document, textOf } from './client-command.ts';
-import { shownTime, when } from './output.ts';
+import { cellText, type Document } from './client-command.ts';
+import { formatTime, relativeTime } from './output.ts';
 
 /** Describes a job's `paused` field or a shared pause. `zone` is the job's time zone. */
 export function pauseText(paused: unknown, zone?: unknown): string {
@@ -13,22 +13,22 @@ export function pauseText(paused: unknown, zone?: unknown): string {
       ? 'is paused'
       : label === null
         ? 'all jobs are paused'
-        : `jobs with ${textOf(label)} are paused`;
-  const end = until === null ? '' : ` until ${shownTime(Date.parse(String(until)), zone as string | undefined)}`;
-  return `${whose}${end}${reason === '' ? '' : `: ${textOf(reason)}`}`;
+        : `jobs with ${cellText(label)} are paused`;
+  const end = until === null ? '' : ` until ${formatTime(Date.parse(String(until)), zone as string | undefined)}`;
+  return `${whose}${end}${reason === '' ? '' : `: ${cellText(reason)}`}`;
 }
 
 /** The short form for tables: scope, end and reason. */
 export function shortPauseText({ label, until, reason }: Document, zone: unknown): string {
-  const whose = label === undefined ? '' : ` (${label === null ? 'all jobs' : textOf(label)})`;
-  const end = typeof until === 'string' ? ` until ${shownTime(Date.parse(until), zone as string | undefined)}` : '';
-  return `paused${whose}${end}${textOf(reason) === '-' ? '' : `: ${textOf(reason)}`}`;
+  const whose = label === undefined ? '' : ` (${label === null ? 'all jobs' : cellText(label)})`;
+  const end = typeof until === 'string' ? ` until ${formatTime(Date.parse(until), zone as string | undefined)}` : '';
+  return `paused${whose}${end}${cellText(reason) === '-' ? '' : `: ${cellText(reason)}`}`;
 }
 
 /** Returns a suffix explaining that a job which would otherwise fire is paused, or ''. */
-export function heldText(job: Document): string {
+export function pausedSuffix(job: Document): string {
   const { disabled, next, paused, zone } = job;
-  const isFired = disabled !== true && (when(next, 0) !== '-' || parentsIn(job).length > 0);
+  const isFired = disabled !== true && (relativeTime(next, 0) !== '-' || parentsIn(job).length > 0);
   if (!isFired || !isPaused(paused, Date.now())) return '';
   const isOwn = (paused as Document)['label'] === undefined;
   return `but held back: ${isOwn ? 'it ' : ''}${pauseText(paused, zone)}`;

@@ -5,10 +5,10 @@ import { Command } from 'commander';
 import { CodedError, messageOf } from '../../base/errors.ts';
 import { parseJsonText } from '../../base/text.ts';
 import { isJsonMap, type Json } from '../../jobs/field-kinds.ts';
-import { CLIENT_FAILED, exitOnMistake, PLAN_HAS_CHANGES } from '../exit-codes.ts';
-import { applyPlan, sumOf } from './apply-plan.ts';
-import { acts, type ClientFlags, collect, readText, type Session } from './client-command.ts';
-import { type Found, findJobs } from './job-directory.ts';
+import { CLIENT_FAILED, exitOnUsageError, PLAN_HAS_CHANGES } from '../exit-codes.ts';
+import { applyPlan, summaryText } from './apply-plan.ts';
+import { type ClientFlags, collect, readText, type Session, sessionAction } from './client-command.ts';
+import { type LoadedJobs, loadJobs } from './job-directory.ts';
 import { type JobPlan, type PlannedPut, planJobs } from './job-plan.ts';
 import { isEmpty, planJson, planText } from './plan-text.ts';
 
@@ -34,12 +34,12 @@ export function planCommand(): Command {
       'after',
       '\nExamples:\n  carillon plan -f jobs\n  carillon plan -f jobs --prune --label team=db --out jobs.plan',
     );
-  acts<PlanFlags & { readonly out?: string }>(plan, async (session, flags, ...others) => {
-    const made = await planFiles(session, flags, others);
-    if (made === undefined) return CLIENT_FAILED;
-    if (flags.out !== undefined) writePlan(flags.out, made);
-    session.print(session.isJson ? planJson(made) : planText(made));
-    return isEmpty(made) ? 0 : PLAN_HAS_CHANGES;
+  sessionAction<PlanFlags & { readonly out?: string }>(plan, async (session, flags, ...others) => {
+    const jobPlan = await planFiles(session, flags, others);
+    if (jobPlan === undefined) return CLIENT_FAILED;
+    if (flags.out !== undefined) writePlan(flags.out, jobPlan);
+    session.print(session.isJson ? planJson(jobPlan) : planText(jobPlan));
+    return isEmpty(jobPlan) ? 0 : PLAN_HAS_CHANGES;
   });
   return plan;
 }
@@ -53,20 +53,20 @@ export function applyCommand(): Command {
       'after',
       '\nExamples:\n  carillon apply -f jobs\n  carillon apply -f jobs --prune --label team=db --yes\n  carillon apply --plan jobs.plan',
     );
-  acts<ApplyFlags>(apply, async (session, flags, ...others) => {
+  sessionAction<ApplyFlags>(apply, async (session, flags, ...others) => {
     const { isJson, print } = session;
-    const made =
+    const jobPlan =
       flags.plan === undefined ? await planFiles(session, flags, others) : savedPlan(flags.plan, flags, others);
-    if (made === undefined) return CLIENT_FAILED;
-    if (!isJson) print(planText(made));
-    if (isEmpty(made)) {
-      if (isJson) print(planJson(made));
+    if (jobPlan === undefined) return CLIENT_FAILED;
+    if (!isJson) print(planText(jobPlan));
+    if (isEmpty(jobPlan)) {
+      if (isJson) print(planJson(jobPlan));
       return 0;
     }
-    if (made.removals.length > 0 && flags.yes !== true) await askToRemove(made.removals.length);
-    const applied = await applyPlan(session, made);
-    if (isJson) print(planJson(made));
-    else print(`${sumOf(applied)}\n`);
+    if (jobPlan.removals.length > 0 && flags.yes !== true) await confirmRemoval(jobPlan.removals.length);
+    const applied = await applyPlan(session, jobPlan);
+    if (isJson) print(planJson(jobPlan));
+    else print(`${summaryText(applied)}\n`);
     return applied.failed > 0 ? CLIENT_FAILED : 0;
   });
   return apply;
@@ -76,7 +76,7 @@ export function applyCommand(): Command {
 export function filesCommand(name: string, description: string): Command {
   return new Command(name)
     .description(description)
-    .exitOverride(exitOnMistake)
+    .exitOverride(exitOnUsageError)
     .allowExcessArguments()
     .option(
       '-f, --file <path>',
@@ -94,7 +94,7 @@ function savedPlan(path: string, { file, prune, label }: PlanFlags, others: read
 }
 
 /** Sorts line 9 before line 10. */
-const byPlace = new Intl.Collator('en', { numeric: true });
+const byLocation = new Intl.Collator('en', { numeric: true });
 
 /** Returns undefined if there were errors, after printing them. */
 export async function planFiles(
@@ -106,19 +106,19 @@ export async function planFiles(
   const paths = [...(flags.file ?? []), ...others];
   if (paths.length === 0) throw new CodedError('invalid', 'no files given: specify a directory, as in -f jobs');
   const labels = labelsOf(flags);
-  const found = await findJobs(paths);
+  const found = await loadJobs(paths);
   noteIgnored(session, found);
-  for (const doubt of found.warnings) session.warn(doubt);
+  for (const parseWarning of found.warnings) session.warn(parseWarning);
   if (!found.hasLists && found.faults.length === 0)
     throw new CodedError('invalid', `no job in ${paths.join(', ')}: job files end in .yaml, .yml or .json`);
   const plan = await planJobs(session, found.jobs, labels);
-  const faults = [...found.faults, ...plan.faults].sort(byPlace.compare);
+  const faults = [...found.faults, ...plan.faults].sort(byLocation.compare);
   for (const fault of faults) session.fail(new CodedError('invalid', fault));
   if (faults.length > 0) {
     session.note(`${faults.length} ${faults.length === 1 ? 'error' : 'errors'}: nothing was ${undone}`);
     return undefined;
   }
-  tellOf(session, plan, labels);
+  reportWarnings(session, plan, labels);
   return plan;
 }
 
@@ -134,7 +134,7 @@ function labelsOf({ prune = false, label: labels = [] }: PlanFlags): readonly st
 
 const SHOWN_MAX = 5;
 
-function noteIgnored({ note }: Session, { ignored }: Found): void {
+function noteIgnored({ note }: Session, { ignored }: LoadedJobs): void {
   if (ignored.length === 0) return;
   note(`ignored, since job files end in .yaml, .yml or .json: ${shown(ignored)}`);
 }
@@ -144,7 +144,7 @@ function shown(names: readonly string[]): string {
   return `${names.slice(0, SHOWN_MAX).join(', ')}${more}`;
 }
 
-function tellOf({ warn, note, where }: Session, { puts, kept }: JobPlan, labels: readonly string[] = []): void {
+function reportWarnings({ warn, note, where }: Session, { puts, kept }: JobPlan, labels: readonly string[] = []): void {
   const warned = new Map<string, string[]>();
   for (const { planned } of puts)
     for (const warning of planned.warnings ?? []) {
@@ -156,21 +156,21 @@ function tellOf({ warn, note, where }: Session, { puts, kept }: JobPlan, labels:
     warn(`${names.length === 1 ? `job ${names[0]}` : `${names.length} jobs (${shown(names)})`}: ${warning}`);
   if (kept.length > 0)
     note(`disabled by an operator and left disabled: ${shown(kept)}; to enable: carillon job enable NAME${where}`);
-  const strangers = puts.filter(({ found: { document } }) => {
+  const unlabelled = puts.filter(({ found: { document } }) => {
     const metadata = new Map(Object.entries(document['metadata'] ?? {}));
     return labels.some((label) => {
       const [name = '', value = ''] = label.split(/=(.*)/s, 2);
       return String(metadata.get(name)) !== value;
     });
   });
-  if (strangers.length > 0)
+  if (unlabelled.length > 0)
     warn(
-      `without the label, so --prune will never remove them: ${shown(strangers.map(({ planned }) => `${planned.name}`))}`,
+      `without the label, so --prune will never remove them: ${shown(unlabelled.map(({ planned }) => `${planned.name}`))}`,
     );
 }
 
 /** Throws unless the user confirms. */
-async function askToRemove(count: number): Promise<void> {
+async function confirmRemoval(count: number): Promise<void> {
   const jobs = count === 1 ? '1 job' : `${count} jobs`;
   if (!process.stdin.isTTY || !process.stderr.isTTY)
     throw new CodedError('invalid', `nothing was stored: ${jobs} would be removed with their history, so add --yes`);

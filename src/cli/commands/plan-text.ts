@@ -1,8 +1,8 @@
 /** Formats a plan as text or JSON. */
 import type { PlannedJob } from '../../api/rows/job-answers.ts';
-import { type Document, textOf } from './client-command.ts';
+import { cellText, type Document } from './client-command.ts';
 import type { JobPlan, PlannedPut } from './job-plan.ts';
-import { oneLine, shownTime } from './output.ts';
+import { formatTime, oneLine } from './output.ts';
 
 type Change = NonNullable<PlannedJob['changes']>[number];
 
@@ -41,20 +41,20 @@ function putText({ found: { file }, planned }: PlannedPut): string {
   const { name, outcome, changes = [], next_before: before = [], next_after: after = [], zone } = planned;
   const isNew = outcome === 'created';
   const rows = changes.flatMap((change) => changeRows(change, isNew));
-  const time = (at: string | undefined) => (at === undefined ? '-' : shownTime(Date.parse(at), zone));
+  const time = (at: string | undefined) => (at === undefined ? '-' : formatTime(Date.parse(at), zone));
   const times = Array.from({ length: Math.max(before.length, after.length) }, (_none, place) => {
     const [was, is] = [time(before[place]), time(after[place])];
     return [place === 0 ? 'next' : '', isNew ? is : `${was} -> ${is}`] as const;
   });
   const isMoved = before.join() !== after.join();
   const from = file === '-' ? '' : `  (${file})`;
-  return `${isNew ? '+' : '~'} ${textOf(name)}${from}\n${aligned([...rows, ...(isMoved ? times : [])])}`;
+  return `${isNew ? '+' : '~'} ${cellText(name)}${from}\n${aligned([...rows, ...(isMoved ? times : [])])}`;
 }
 
 function removalText({ name, next, zone }: Document): string {
   const [time] = timesOf(next);
-  const shown = time === undefined ? '-' : shownTime(Date.parse(time), typeof zone === 'string' ? zone : undefined);
-  return `- ${textOf(name)}\n${aligned([['next', `${shown} -> never`]])}`;
+  const shown = time === undefined ? '-' : formatTime(Date.parse(time), typeof zone === 'string' ? zone : undefined);
+  return `- ${cellText(name)}\n${aligned([['next', `${shown} -> never`]])}`;
 }
 
 /** A job without a next time has Go's zero time, as in Dkron. */
@@ -75,12 +75,12 @@ function changeRows({ field, before, after, secret }: Change, isNew: boolean): r
 }
 
 function valueText(value: unknown): string {
-  const text = textOf(value);
+  const text = cellText(value);
   return text.length > VALUE_CHARACTERS_MAX ? `${text.slice(0, VALUE_CHARACTERS_MAX)}…` : text;
 }
 
 function linesOf(value: unknown): readonly string[] {
-  return value === null ? [] : textOf(value).replace(/\n$/, '').split('\n');
+  return value === null ? [] : cellText(value).replace(/\n$/, '').split('\n');
 }
 
 /** A minimal diff: the lines between the common prefix and the common suffix. */

@@ -4,17 +4,17 @@ import type { CalendarAnswer } from '../../api/rows/calendar-answers.ts';
 import type { Limit, Member } from '../../api/rows/cluster-answers.ts';
 import type { ListedRun } from '../../api/rows/run-answers.ts';
 import { parseItems, parseReply } from '../../client/client.ts';
-import { askList, askPages } from '../../client/pages.ts';
+import { fetchList, fetchPages } from '../../client/pages.ts';
 import type { Job, Json } from '../../jobs/job.ts';
-import { parentsFirst } from '../../jobs/parents-first.ts';
+import { sortParentsFirst } from '../../jobs/parents-first.ts';
 import { parseRate } from '../../jobs/rate.ts';
 import { openZones } from '../../jobs/system-zones.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../scheduler/state/settings.ts';
-import type { Script, ScriptedJob } from '../rehearse/rehearsal.ts';
-import { type Document, type Session, textOf } from './client-command.ts';
+import type { Scenario, ScenarioJob } from '../rehearse/rehearsal.ts';
+import { cellText, type Document, type Session } from './client-command.ts';
 import type { JobPlan } from './job-plan.ts';
 
-export type Cluster = Pick<Script, 'zones' | 'settings' | 'limits' | 'calendars'> & {
+export type Cluster = Pick<Scenario, 'zones' | 'settings' | 'limits' | 'calendars'> & {
   readonly members: readonly Member[];
   readonly jobs: readonly Document[];
 };
@@ -22,7 +22,7 @@ export type Cluster = Pick<Script, 'zones' | 'settings' | 'limits' | 'calendars'
 export async function readCluster(session: Session): Promise<Cluster> {
   const { ask } = session;
   const [jobs, members, limits, calendars, settings] = await Promise.all([
-    askList(session, { operation: 'list' }, {}),
+    fetchList(session, { operation: 'list' }, {}),
     ask({ operation: 'members' }),
     ask({ operation: 'limits' }),
     ask({ operation: 'calendars' }),
@@ -49,7 +49,7 @@ function readLimit({ name, units, rate: written = '' }: Limit): Cluster['limits'
 }
 
 /** Returns the cluster's jobs with the plan, if any, applied. */
-export function jobsOf({ jobs, zones, settings }: Cluster, nowMs: number, plan?: JobPlan): readonly ScriptedJob[] {
+export function jobsOf({ jobs, zones, settings }: Cluster, nowMs: number, plan?: JobPlan): readonly ScenarioJob[] {
   const documents = new Map(jobs.map((job) => [job['name'], job]));
   for (const { name } of plan?.removals ?? []) documents.delete(name);
   for (const { found, planned } of plan?.puts ?? []) {
@@ -58,14 +58,14 @@ export function jobsOf({ jobs, zones, settings }: Cluster, nowMs: number, plan?:
     documents.set(planned.name, { ...found.document, ...kept, name: planned.name, paused, created_at: createdAt });
   }
   const context = { zones, defaultZone: settings.defaultZone, nowMs };
-  return parentsFirst([...documents.values()]).map((document) => ({
+  return sortParentsFirst([...documents.values()]).map((document) => ({
     job: readCheckedJob(document as Readonly<Record<string, Json>>, context),
     createdMs: timeIn(document['created_at']) ?? nowMs,
     paused: pauseIn(document['paused']),
   }));
 }
 
-function pauseIn(value: unknown): ScriptedJob['paused'] {
+function pauseIn(value: unknown): ScenarioJob['paused'] {
   const { since, until, reason } = (value ?? {}) as Document;
   const sinceMs = timeIn(since);
   return sinceMs === null ? null : { sinceMs, untilMs: timeIn(until), reason: String(reason) };
@@ -78,10 +78,10 @@ function timeIn(value: unknown): number | null {
 /** More runs would barely improve the duration estimates. */
 const HISTORY_MAX = 50_000;
 /** Assumed duration for a job without successful runs. */
-export const UNKNOWN_MS = 60_000;
+export const DEFAULT_DURATION_MS = 60_000;
 
 export interface History {
-  readonly tookMs: Script['tookMs'];
+  readonly tookMs: Scenario['tookMs'];
   /** Whether the history has a duration for the job. */
   knows(job: Job): boolean;
 }
@@ -89,7 +89,7 @@ export interface History {
 /** A simulated run takes as long as the real run for the same time, or else the job's median. */
 export async function readHistory(session: Session, fromMs: number): Promise<History> {
   const query = { since: new Date(fromMs).toISOString(), state: 'succeeded' };
-  const { items, next } = await askPages(session, { operation: 'run-list', query }, HISTORY_MAX);
+  const { items, next } = await fetchPages(session, { operation: 'run-list', query }, HISTORY_MAX);
   if (next !== null) session.note(`job durations are estimated from the latest ${items.length} runs`);
   return historyOf(items as readonly unknown[] as readonly Took[]);
 }
@@ -103,11 +103,13 @@ export function historyOf(runs: readonly Took[]): History {
     const took = known.get(job) ?? new Map<number | null, number>();
     known.set(job, took.set(timeIn(scheduledAt), tookMs));
   }
-  const usual = new Map([...known].map(([job, took]) => [job, median([...took.values()])]));
+  const medians = new Map([...known].map(([job, took]) => [job, median([...took.values()])]));
   return {
     tookMs: ({ name }, { scheduledAtMs }) => {
       return (
-        (scheduledAtMs === null ? undefined : known.get(name)?.get(scheduledAtMs)) ?? usual.get(name) ?? UNKNOWN_MS
+        (scheduledAtMs === null ? undefined : known.get(name)?.get(scheduledAtMs)) ??
+        medians.get(name) ??
+        DEFAULT_DURATION_MS
       );
     },
     knows: ({ name }) => known.has(name),
@@ -119,7 +121,10 @@ function median(values: readonly number[]): number {
 }
 
 /** Returns the live nodes, plus those that `without` removes at a given time (even if they are down now). */
-export function nodesOf(members: readonly Member[], without: ReadonlyMap<string, number | undefined>): Script['nodes'] {
+export function nodesOf(
+  members: readonly Member[],
+  without: ReadonlyMap<string, number | undefined>,
+): Scenario['nodes'] {
   return members.flatMap((member) => {
     const {
       Name: name,
@@ -132,8 +137,8 @@ export function nodesOf(members: readonly Member[], without: ReadonlyMap<string,
       executors,
     } = member;
     const goneMs = without.get(name);
-    const isMeant = without.has(name) ? goneMs !== undefined : member.is_alive;
-    if (!isMeant || slots === 0) return [];
+    const isIncluded = without.has(name) ? goneMs !== undefined : member.is_alive;
+    if (!isIncluded || slots === 0) return [];
     const row = {
       node,
       name,
@@ -149,5 +154,5 @@ export function nodesOf(members: readonly Member[], without: ReadonlyMap<string,
 }
 
 export function namesOf(members: readonly Member[]): readonly string[] {
-  return members.map(({ Name: name }) => textOf(name));
+  return members.map(({ Name: name }) => cellText(name));
 }

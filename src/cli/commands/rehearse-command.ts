@@ -3,23 +3,23 @@ import type { Command } from 'commander';
 import { past } from '../../api/query-kinds.ts';
 import { CodedError } from '../../base/errors.ts';
 import { parseDuration } from '../../jobs/duration.ts';
-import { isStartedByHandAlone, startsBy } from '../../jobs/starts-by.ts';
+import { isManualOnly, triggersOf } from '../../jobs/starts-by.ts';
 import { UTC, type ZoneTable } from '../../jobs/zone.ts';
 import { CLIENT_FAILED } from '../exit-codes.ts';
-import { type Rehearsed, rehearse, type Script } from '../rehearse/rehearsal.ts';
-import { acts, collect, type Session } from './client-command.ts';
-import { meantText } from './meant-name.ts';
+import { type Rehearsed, rehearse, type Scenario } from '../rehearse/rehearsal.ts';
+import { collect, type Session, sessionAction } from './client-command.ts';
+import { didYouMean } from './meant-name.ts';
 import { duration } from './output.ts';
 import { filesCommand, type PlanFlags, planFiles } from './plan-commands.ts';
 import {
   type Cluster,
+  DEFAULT_DURATION_MS,
   type History,
   jobsOf,
   namesOf,
   nodesOf,
   readCluster,
   readHistory,
-  UNKNOWN_MS,
 } from './rehearse-cluster.ts';
 import { rehearsedJson, rehearsedText } from './rehearse-text.ts';
 
@@ -50,14 +50,14 @@ export function rehearseCommand(): Command {
       'after',
       '\nEvery simulated run succeeds. It takes as long as the real run did, or else the median for its job (one minute without\nhistory). The current nodes, limits, calendars and pauses are used.\n\nExamples:\n  carillon rehearse\n  carillon rehearse -f jobs --last 30d\n  carillon rehearse --without a1',
     );
-  acts<RehearseFlags>(command, async (session, flags, ...others) => {
+  sessionAction<RehearseFlags>(command, async (session, flags, ...others) => {
     const hasFiles = flags.file !== undefined || others.length > 0;
     const plan = hasFiles ? await planFiles(session, flags, others, 'rehearsed') : undefined;
     if (hasFiles && plan === undefined) return CLIENT_FAILED;
     const cluster = await readCluster(session);
-    const { untilMs, fromMs, without } = stretchOf(flags, cluster);
+    const { untilMs, fromMs, without } = periodOf(flags, cluster);
     const history = await readHistory(session, fromMs);
-    const play = (jobs: Script['jobs'], gone: typeof without): Rehearsed => {
+    const simulate = (jobs: Scenario['jobs'], gone: typeof without): Rehearsed => {
       const nodes = nodesOf(cluster.members, gone);
       const { runsMax, ...script } = {
         ...cluster,
@@ -70,18 +70,18 @@ export function rehearseCommand(): Command {
       };
       const rehearsed = rehearse({ ...script, runsMax });
       if (rehearsed.untilMs === untilMs) return rehearsed;
-      const lived = duration(rehearsed.untilMs - fromMs);
+      const elapsed = duration(rehearsed.untilMs - fromMs);
       throw new CodedError(
         'invalid',
-        `the rehearsal reached the limit of ${RUNS_MAX} runs after ${lived}: shorten it with --last`,
+        `the rehearsal reached the limit of ${RUNS_MAX} runs after ${elapsed}: shorten it with --last`,
       );
     };
     const stored = jobsOf(cluster, untilMs);
     const wanted = plan === undefined ? stored : jobsOf(cluster, untilMs, plan);
     noteUnknown(session, history, wanted);
-    noteLeftOut(session, wanted);
-    const before = play(stored, new Map());
-    const after = hasFiles || without.size > 0 ? play(wanted, without) : undefined;
+    noteUnscheduledParents(session, wanted);
+    const before = simulate(stored, new Map());
+    const after = hasFiles || without.size > 0 ? simulate(wanted, without) : undefined;
     const result = { fromMs, untilMs, before, ...(after === undefined ? {} : { after }) };
     session.print(session.isJson ? rehearsedJson(result) : rehearsedText(result));
     return 0;
@@ -89,7 +89,7 @@ export function rehearseCommand(): Command {
   return command;
 }
 
-function stretchOf({ last = LAST, until, without = [] }: RehearseFlags, { zones, settings, members }: Cluster) {
+function periodOf({ last = LAST, until, without = [] }: RehearseFlags, { zones, settings, members }: Cluster) {
   const zone = zones.table(settings.defaultZone) ?? UTC;
   const nowMs = Math.floor(Date.now() / 1_000) * 1_000;
   const untilMs = until === undefined ? nowMs : pastOf('--until', until, { nowMs, zone });
@@ -99,7 +99,7 @@ function stretchOf({ last = LAST, until, without = [] }: RehearseFlags, { zones,
     const [name = '', time] = text.split(/@(.*)/s, 2);
     const names = namesOf(members);
     if (!names.includes(name))
-      throw new CodedError('invalid', `--without ${text}: there is no node '${name}'${meantText(name, names)}`);
+      throw new CodedError('invalid', `--without ${text}: there is no node '${name}'${didYouMean(name, names)}`);
     return [name, time === undefined ? undefined : pastOf('--without', time, { nowMs: untilMs, zone })] as const;
   });
   return { untilMs, fromMs: untilMs - lastMs, without: new Map(gone) };
@@ -114,22 +114,24 @@ function pastOf(flag: string, text: string, clock: { readonly nowMs: number; rea
 
 const NAMES_MAX = 5;
 
-function noteUnknown({ note }: Session, history: History, jobs: Script['jobs']): void {
+function noteUnknown({ note }: Session, history: History, jobs: Scenario['jobs']): void {
   const names = jobs.flatMap(({ job }) => (job.disabled || history.knows(job) ? [] : [job.name]));
   if (names.length === 0) return;
-  note(`no recent successful runs, so these jobs are assumed to take ${duration(UNKNOWN_MS)}: ${namesText(names)}`);
+  note(
+    `no recent successful runs, so these jobs are assumed to take ${duration(DEFAULT_DURATION_MS)}: ${namesText(names)}`,
+  );
 }
 
 /** Warns about unscheduled jobs that a scheduled job depends on, directly or indirectly. */
-function noteLeftOut({ note }: Session, jobs: Script['jobs']): void {
+function noteUnscheduledParents({ note }: Session, jobs: Scenario['jobs']): void {
   const awaited = new Set<string>();
   const names: string[] = [];
   // Children first.
   for (const { job } of jobs.toReversed()) {
-    const { isScheduled, parents, isOnBoot } = startsBy(job);
+    const { isScheduled, parents, isOnBoot } = triggersOf(job);
     const isAwaited = awaited.has(job.name);
     if (isAwaited || (isScheduled && !job.disabled)) for (const parent of parents) awaited.add(parent);
-    const hasNoTimes = isOnBoot || isStartedByHandAlone({ schedule: job.schedule });
+    const hasNoTimes = isOnBoot || isManualOnly({ schedule: job.schedule });
     if (isAwaited && parents.length === 0 && hasNoTimes) names.push(job.name);
   }
   if (names.length > 0)

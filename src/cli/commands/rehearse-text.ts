@@ -1,8 +1,8 @@
 /** Formats a rehearsal's results as text or JSON. */
-import { counted } from '../../base/counted.ts';
+import { pluralize } from '../../base/counted.ts';
 import { compare, type Difference, FINDING_KINDS, type Finding } from '../rehearse/findings.ts';
 import type { Rehearsed } from '../rehearse/rehearsal.ts';
-import { duration, shownTime } from './output.ts';
+import { duration, formatTime } from './output.ts';
 
 export interface Rehearsals {
   readonly fromMs: number;
@@ -18,9 +18,9 @@ const TIMES_SHOWN_MAX = 3;
 export function rehearsedText({ fromMs, untilMs, before, after }: Rehearsals): string {
   const runs =
     after === undefined
-      ? counted(before.runs, 'run')
-      : `${counted(before.runs, 'run')} now, ${after.runs} after the change`;
-  const head = `${shownTime(fromMs)} to ${shownTime(untilMs)}: ${runs}`;
+      ? pluralize(before.runs, 'run')
+      : `${pluralize(before.runs, 'run')} now, ${after.runs} after the change`;
+  const head = `${formatTime(fromMs)} to ${formatTime(untilMs)}: ${runs}`;
   if (after === undefined) {
     const found = before.findings.map((finding) => `${finding.job}: ${countText(finding)}${becauseOf(finding)}`);
     return `${[head, ...(found.length === 0 ? ['all in time'] : found)].join('\n')}\n`;
@@ -57,7 +57,7 @@ const WORDS: Readonly<Record<Finding['kind'], string>> = {
 
 function becauseOf({ why, latestByMs, timesMs }: Pick<Finding, 'why' | 'latestByMs' | 'timesMs'>): string {
   const by = latestByMs === 0 ? '' : `, by ${duration(latestByMs)} at most`;
-  const times = timesMs.slice(0, TIMES_SHOWN_MAX).map((atMs) => shownTime(atMs));
+  const times = timesMs.slice(0, TIMES_SHOWN_MAX).map((atMs) => formatTime(atMs));
   return `${by}: ${why}\n  ${times.join(', ')}${timesMs.length > times.length ? ' …' : ''}`;
 }
 

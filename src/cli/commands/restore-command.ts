@@ -1,13 +1,13 @@
 /** `carillon restore`: restores a full backup into a new cluster, or only its jobs into any cluster. */
 import { Command } from 'commander';
 import { type Backup, type BackupRow, openBackup } from '../../backup/backup-file.ts';
-import { counted } from '../../base/counted.ts';
+import { pluralize } from '../../base/counted.ts';
 import { CodedError } from '../../base/errors.ts';
 import { parseItems, parseReply } from '../../client/client.ts';
 import { patient } from '../../client/patience.ts';
-import { exitOnMistake } from '../exit-codes.ts';
-import { acts, type ClientFlags, type Session } from './client-command.ts';
-import { shownTime } from './output.ts';
+import { exitOnUsageError } from '../exit-codes.ts';
+import { type ClientFlags, type Session, sessionAction } from './client-command.ts';
+import { formatTime } from './output.ts';
 
 interface RestoreFlags extends ClientFlags {
   readonly jobsOnly?: boolean;
@@ -17,7 +17,7 @@ interface RestoreFlags extends ClientFlags {
 /** Half the maximum size of a log entry. */
 const STEP_BYTES = 256 * 1024;
 const STEP_ROWS = 500;
-const TOLD_EVERY_MS = 5_000;
+const PROGRESS_EVERY_MS = 5_000;
 /** Poll interval while the cluster finalizes runs that were active in the backup. */
 const ENDING_POLL_MS = 100;
 /** How long to retry while a newly formed cluster is still determining its feature level. */
@@ -26,12 +26,12 @@ const FORMING_MS = 15_000;
 export function restoreCommand(): Command {
   const restore = new Command('restore')
     .description('restore a backup into a new cluster, or only its jobs into any cluster')
-    .exitOverride(exitOnMistake)
+    .exitOverride(exitOnUsageError)
     .argument('<file>', 'backup file or s3://BUCKET/KEY')
     .option('--jobs-only', 'restore only jobs with their calendars, limits and pauses; existing ones are kept')
     .option('--replace', 'with --jobs-only: overwrite existing jobs, calendars and limits')
     .addHelpText('after', '\nExample:\n  carillon restore carillon.backup');
-  acts<RestoreFlags>(restore, async (session, { jobsOnly, replace }, file = '') => {
+  sessionAction<RestoreFlags>(restore, async (session, { jobsOnly, replace }, file = '') => {
     if (replace === true && jobsOnly !== true)
       throw new CodedError('invalid', '--replace can only be used with --jobs-only');
     const backup = await openBackup(file);
@@ -64,33 +64,33 @@ async function restoreAll(session: Session, { head, end, rows }: Backup): Promis
   const startedMs = performance.now();
   const begin = { step: 'begin', level: head.featureLevel, version: head.version };
   let progress = await whenFormed(() => send(begin));
-  if (progress.rows > 0) note(`resuming: the cluster has ${counted(progress.rows, 'row')} already`);
+  if (progress.rows > 0) note(`resuming: the cluster has ${pluralize(progress.rows, 'row')} already`);
   const counts = { jobs: 0, runs: 0, open: 0 };
-  let toldMs = startedMs;
+  let reportedMs = startedMs;
   for await (const part of stepsOf(rows(), counts)) {
     const last = part.at(-1)?.[0] ?? '';
     if (last <= progress.after) continue;
     progress = await send({ step: 'rows', rows: part });
-    if (performance.now() - toldMs < TOLD_EVERY_MS) continue;
-    toldMs = performance.now();
+    if (performance.now() - reportedMs < PROGRESS_EVERY_MS) continue;
+    reportedMs = performance.now();
     note(`${progress.rows} of ${end.rows} rows, ${Math.floor((100 * progress.rows) / end.rows)} %`);
   }
   for (progress = await send({ step: 'end' }); !progress.done; progress = await send({ step: 'end' }))
     await new Promise((resolve) => setTimeout(resolve, ENDING_POLL_MS));
   if (isJson) return print(`${JSON.stringify({ rows: end.rows, ...counts })}\n`);
-  const from = `cluster ${head.cluster} as of ${shownTime(head.loggedMs)}`;
-  print(`restored ${counted(counts.jobs, 'job')} and ${counted(counts.runs, 'run')} of ${from}\n`);
-  if (counts.open > 0) print(`open then: ${counted(counts.open, 'attempt')}, lost and not tried again\n`);
+  const from = `cluster ${head.cluster} as of ${formatTime(head.loggedMs)}`;
+  print(`restored ${pluralize(counts.jobs, 'job')} and ${pluralize(counts.runs, 'run')} of ${from}\n`);
+  if (counts.open > 0) print(`open then: ${pluralize(counts.open, 'attempt')}, lost and not tried again\n`);
   print('nominal times since then are missed: restored\n');
-  await tellClosedSecrets(session);
+  await warnUndecryptableSecrets(session);
 }
 
 /** Warns about secrets that cannot be decrypted: backups do not include the cluster key. */
-async function tellClosedSecrets({ ask, warn, where }: Session): Promise<void> {
+async function warnUndecryptableSecrets({ ask, warn, where }: Session): Promise<void> {
   const secrets = parseItems(await ask({ operation: 'secrets' }));
-  const closed = secrets.filter((secret) => secret['is_old_key'] === true).map(({ name }) => String(name));
-  if (closed.length === 0) return;
-  const names = `${closed.slice(0, NAMES_MAX).join(', ')}${closed.length > NAMES_MAX ? ' …' : ''}`;
+  const undecryptable = secrets.filter((secret) => secret['is_old_key'] === true).map(({ name }) => String(name));
+  if (undecryptable.length === 0) return;
+  const names = `${undecryptable.slice(0, NAMES_MAX).join(', ')}${undecryptable.length > NAMES_MAX ? ' …' : ''}`;
   warn(
     `the secrets in the backup are encrypted with a different cluster key, so jobs cannot read them: ${names}. Start the nodes with that ` +
       `key, or set each again: carillon secret set NAME${where}`,

@@ -4,8 +4,8 @@ import { writeJob } from '../../api/job-json.ts';
 import { writeJson } from '../../api/json-text.ts';
 import type { Backup } from '../../backup/backup-file.ts';
 import { parseItems } from '../../client/client.ts';
-import { askList } from '../../client/pages.ts';
-import { parentsFirst } from '../../jobs/parents-first.ts';
+import { fetchList } from '../../client/pages.ts';
+import { sortParentsFirst } from '../../jobs/parents-first.ts';
 import { writeRate } from '../../jobs/rate.ts';
 import { calendarsOf } from '../../scheduler/state/calendars.ts';
 import { jobView, type RowSource } from '../../scheduler/state/reader.ts';
@@ -13,7 +13,7 @@ import type { RecordRow } from '../../scheduler/state/record-rows.ts';
 import { decodeRow } from '../../scheduler/state/row-bytes.ts';
 import { keys } from '../../scheduler/state/row-keys.ts';
 import type { JobRow, MetaRow, StateRow } from '../../scheduler/state/rows.ts';
-import { type Document, given, type Session } from './client-command.ts';
+import { type Document, definedFields, type Session } from './client-command.ts';
 import { putJobs } from './job-put.ts';
 
 /** Calendars, and the rows that `jobView` reads, except for fires, which are not restored. */
@@ -24,7 +24,7 @@ export async function restoreJobs(session: Session, backup: Backup, isReplacing:
   const { limits = [], pauses = [] } = (rows.get('meta') ?? {}) as Partial<MetaRow>;
   const source: RowSource = { get: <Row extends StateRow>(key: string) => rows.get(key) as Row | undefined, pauses };
   await restoreLimits(session, limits, isReplacing);
-  const names = new Set(parseItems(await askList(session, { operation: 'list' }, {})).map(({ name }) => name));
+  const names = new Set(parseItems(await fetchList(session, { operation: 'list' }, {})).map(({ name }) => name));
   const documents: Document[] = [];
   const calendars = new Set<string>();
   let kept = 0;
@@ -50,7 +50,7 @@ export async function restoreJobs(session: Session, backup: Backup, isReplacing:
     [...calendars].flatMap((name) => source.get<RecordRow<'calendar'>>(keys.record('calendar', name)) ?? []),
     isReplacing,
   );
-  return putJobs(session, parentsFirst(documents), { runOnCreate: false, isPiped: false });
+  return putJobs(session, sortParentsFirst(documents), { runOnCreate: false, isPiped: false });
 }
 
 async function readRows({ rows }: Backup): Promise<ReadonlyMap<string, StateRow>> {
@@ -82,7 +82,7 @@ async function restoreLimits(
       await ask({
         operation: 'limit-set',
         name,
-        query: given({ units: String(units), rate: rate ? writeRate(rate) : none }),
+        query: definedFields({ units: String(units), rate: rate ? writeRate(rate) : none }),
       });
     if (!isJson) print(`limit ${name} ${isKept ? 'stays as it is here' : `has ${units} units`}\n`);
   }

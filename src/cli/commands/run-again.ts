@@ -1,12 +1,12 @@
 /** `carillon run again`: retries failed runs in bulk. */
 import type { Command } from 'commander';
-import { askPages } from '../../client/pages.ts';
-import { acts, collect, noteMore, wholeNumber } from './client-command.ts';
+import { fetchPages } from '../../client/pages.ts';
+import { collect, noteMore, sessionAction, wholeNumber } from './client-command.ts';
 import { type ListFlags, listQuery } from './run-list.ts';
 
 const LIMIT = '100';
 
-export function addRunAgain(run: Command): void {
+export function addRunRetry(run: Command): void {
   const again = run
     .command('again')
     .alias('retry')
@@ -20,10 +20,10 @@ export function addRunAgain(run: Command): void {
     .option('--label <name=value>', 'filter by job label (repeatable)', collect)
     .option('--limit <n>', `maximum number of runs, newest first (default: ${LIMIT})`)
     .addHelpText('after', '\nExample:\n  carillon run again --job remind --since 1h');
-  acts<ListFlags>(again, async (session, flags) => {
+  sessionAction<ListFlags>(again, async (session, flags) => {
     const limit = wholeNumber('--limit', flags.limit ?? LIMIT);
-    const { items, next, text } = await askPages(session, { operation: 'run-again', query: listQuery(flags) }, limit);
-    const runs = items as unknown as readonly Repeated[];
+    const { items, next, text } = await fetchPages(session, { operation: 'run-again', query: listQuery(flags) }, limit);
+    const runs = items as unknown as readonly RetriedRun[];
     if (session.isJson) session.print(`${text}\n`);
     else if (runs.length === 0) session.print('no run fits\n');
     for (const { of, job, id, repeated, problem } of runs) {
@@ -38,7 +38,7 @@ export function addRunAgain(run: Command): void {
   });
 }
 
-interface Repeated {
+interface RetriedRun {
   readonly of: string;
   readonly job: string;
   readonly id?: string;

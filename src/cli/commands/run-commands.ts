@@ -1,16 +1,16 @@
 /** The `carillon run` command group. */
 import type { Command } from 'commander';
-import { type Adders, commandGroup } from './command-group.ts';
+import { type CommandLoaders, commandGroup } from './command-group.ts';
 
 export function runCommands(typed?: string): Promise<Command> {
   const description = 'list, inspect, wait for, retry and cancel runs';
-  return commandGroup({ name: 'run', description, adders: ADDERS, meant: MEANT }, typed);
+  return commandGroup({ name: 'run', description, adders: LOADERS, meant: SUGGESTIONS }, typed);
 }
 
-const again = async () => (await import('./run-again.ts')).addRunAgain;
+const again = async () => (await import('./run-again.ts')).addRunRetry;
 const stop = async () => (await import('./run-stop.ts')).addRunStop;
 
-const ADDERS: Adders = {
+const LOADERS: CommandLoaders = {
   list: async () => (await import('./run-list.ts')).addRunList,
   show: async () => (await import('./run-show.ts')).addRunShow,
   failures: async () => (await import('./run-failures.ts')).addRunFailures,
@@ -22,7 +22,7 @@ const ADDERS: Adders = {
   logs: async () => (await import('./logs-command.ts')).addRunLogs,
 };
 
-const MEANT: Readonly<Record<string, string>> = {
+const SUGGESTIONS: Readonly<Record<string, string>> = {
   get: 'carillon run show ID shows a run',
   why: 'carillon job why NAME explains the outcome of a scheduled run',
 };

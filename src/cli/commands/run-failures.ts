@@ -3,9 +3,9 @@ import type { Command } from 'commander';
 import { shorten } from '../../api/json-text.ts';
 import type { Taken } from '../../api/rows/answers.ts';
 import { parseReply } from '../../client/client.ts';
-import { asks, type ClientFlags, collect, type Document, textOf, wholeNumber } from './client-command.ts';
+import { type ClientFlags, cellText, collect, type Document, requestAction, wholeNumber } from './client-command.ts';
 import { metadataQuery } from './name-values.ts';
-import { duration, pastTime, staleCaveat, table, when } from './output.ts';
+import { duration, pastTime, relativeTime, staleCaveat, table } from './output.ts';
 
 interface FailuresFlags extends ClientFlags {
   readonly since: string;
@@ -26,7 +26,7 @@ export function addRunFailures(run: Command): void {
     .option('--label <name=value>', 'filter by label (repeatable)', collect)
     .option('--limit <n>', 'maximum number of jobs, 1 to 500', '100')
     .addHelpText('after', '\nExample:\n  carillon run failures --since 18:00');
-  asks<FailuresFlags>(
+  requestAction<FailuresFlags>(
     failures,
     ({ since, label, limit }) => ({
       operation: 'failures',
@@ -47,13 +47,13 @@ export function addRunFailures(run: Command): void {
 
 function failuresTable(items: readonly Document[], nowMs: number): string {
   const rows = items.map((item) => [
-    textOf(item['job']),
+    cellText(item['job']),
     countsOf(item),
     failsText(item, nowMs),
-    when(item['last_at'], nowMs),
-    textOf(item['reason']),
-    textOf(item['run']),
-    shorten(textOf(item['last_line']), LINE_MAX),
+    relativeTime(item['last_at'], nowMs),
+    cellText(item['reason']),
+    cellText(item['run']),
+    shorten(cellText(item['last_line']), LINE_MAX),
   ]);
   return table(
     ['JOB', 'COUNT', 'FAILS', 'LAST', 'WHY', 'RUN', 'LAST LINE'],
@@ -74,8 +74,8 @@ function countsOf({ failed, missed, counted_from: from }: Document): string {
   const counts = [
     ...(failed === 0
       ? []
-      : [`${textOf(failed)}${from === null ? '' : ' or more'} ${failed === 1 ? 'run' : 'runs'} failed`]),
-    ...(missed === 0 ? [] : [`${textOf(missed)} missed`]),
+      : [`${cellText(failed)}${from === null ? '' : ' or more'} ${failed === 1 ? 'run' : 'runs'} failed`]),
+    ...(missed === 0 ? [] : [`${cellText(missed)} missed`]),
   ];
   return counts.join(', ') || '-';
 }

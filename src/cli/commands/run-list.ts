@@ -1,21 +1,21 @@
 /** `carillon run list`: active and finished runs across all jobs. */
 import type { Command } from 'commander';
 import { parseItems } from '../../client/client.ts';
-import { askPages } from '../../client/pages.ts';
+import { fetchPages } from '../../client/pages.ts';
 import {
-  acts,
   type ClientFlags,
+  cellText,
   collect,
   type Document,
-  given,
+  definedFields,
   noteMore,
   type Session,
-  textOf,
+  sessionAction,
   wholeNumber,
 } from './client-command.ts';
-import { meantText } from './meant-name.ts';
+import { didYouMean } from './meant-name.ts';
 import { metadataQuery } from './name-values.ts';
-import { duration, pastTime, table, when } from './output.ts';
+import { duration, pastTime, relativeTime, table } from './output.ts';
 import { nextTryText } from './waiting-note.ts';
 
 export interface ListFlags extends ClientFlags {
@@ -52,10 +52,10 @@ export function addRunList(run: Command): void {
     .option('--label <name=value>', 'filter by job label (repeatable)', collect)
     .option('--limit <n>', `maximum number of runs (default: ${LIMIT})`)
     .addHelpText('after', '\nExamples:\n  carillon run list --active\n  carillon run list --failed --since 1h');
-  acts<ListFlags>(list, async (session, flags) => {
+  sessionAction<ListFlags>(list, async (session, flags) => {
     const { ask, isJson, print } = session;
     const limit = wholeNumber('--limit', flags.limit ?? LIMIT);
-    const { items, next, text } = await askPages(session, { operation: 'run-list', query: listQuery(flags) }, limit);
+    const { items, next, text } = await fetchPages(session, { operation: 'run-list', query: listQuery(flags) }, limit);
     print(isJson ? `${text}\n` : runTable(items, Date.now()));
     if (!isJson && items.length === 0 && flags.node !== undefined) print(await unknownNodeText(ask, flags.node));
     const way = items.length < limit ? 'older runs were not searched; use --job to find them' : '--limit shows them';
@@ -68,15 +68,15 @@ export function addRunList(run: Command): void {
 async function unknownNodeText(ask: Session['ask'], node: string): Promise<string> {
   const reply = await ask({ operation: 'members' }).catch(() => undefined);
   if (reply === undefined) return '';
-  const names = parseItems(reply).map((member) => textOf(member['Name']));
-  return names.includes(node) ? '' : `there is no node '${node}'${meantText(node, names)}\n`;
+  const names = parseItems(reply).map((member) => cellText(member['Name']));
+  return names.includes(node) ? '' : `there is no node '${node}'${didYouMean(node, names)}\n`;
 }
 
 export function listQuery(flags: ListFlags): Readonly<Record<string, string>> {
   const { active = false, failed = false, delayed = false, since, job, node, key, label } = flags;
   const states = [...(active ? ACTIVE : []), ...(failed ? FAILED : []), ...(delayed ? DELAYED : [])];
   return {
-    ...given({
+    ...definedFields({
       since: since && pastTime('--since', since),
       job,
       node,
@@ -89,19 +89,19 @@ export function listQuery(flags: ListFlags): Readonly<Record<string, string>> {
 
 function runTable(runs: readonly Document[], nowMs: number): string {
   const rows = runs.map((run) => [
-    textOf(run['id']),
-    textOf(run['job']),
+    cellText(run['id']),
+    cellText(run['job']),
     stateText(run, nowMs),
-    textOf(run['cause']),
+    cellText(run['cause']),
     nodesText(run['nodes'] as readonly string[]),
-    when(run['started_at'] ?? run['begins_at'] ?? run['created_at'], nowMs),
+    relativeTime(run['started_at'] ?? run['begins_at'] ?? run['created_at'], nowMs),
     typeof run['took_ms'] === 'number' ? duration(run['took_ms']) : '-',
   ]);
   return table(['RUN', 'JOB', 'STATE', 'CAUSE', 'NODES', 'WHEN', 'TOOK'], rows, 'no runs');
 }
 
 function stateText(run: Document, nowMs: number): string {
-  const [state, reason] = [textOf(run['state']), textOf(run['reason'])];
+  const [state, reason] = [cellText(run['state']), cellText(run['reason'])];
   return nextTryText(run, nowMs) ?? (reason === '-' ? state : `${state}: ${reason}`);
 }
 

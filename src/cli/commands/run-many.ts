@@ -1,7 +1,7 @@
 /** `carillon job run-many`: enqueues one run per input line, and optionally waits for the batch. */
 import type { Command } from 'commander';
 import { parseReply } from '../../client/client.ts';
-import { acts, type ClientFlags, readText, type Session } from './client-command.ts';
+import { type ClientFlags, readText, type Session, sessionAction } from './client-command.ts';
 import { waitForBatch } from './run-wait.ts';
 
 interface ManyFlags extends ClientFlags {
@@ -21,7 +21,7 @@ export function addRunMany(job: Command): void {
     .option('--wait', 'wait for all runs to finish; exit with status 1 unless all succeed')
     .option('--request-id <id>', 'idempotency key: a repeat within at least ten minutes starts no new runs')
     .addHelpText('after', '\nExample:\n  carillon job run-many remind customers.jsonl --wait');
-  acts<ManyFlags>(many, (session, flags, name, file = '-') => runMany(session, flags, { name, file }));
+  sessionAction<ManyFlags>(many, (session, flags, name, file = '-') => runMany(session, flags, { name, file }));
 }
 
 async function runMany(

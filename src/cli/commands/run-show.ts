@@ -4,16 +4,16 @@ import type { Execution, WholeRun } from '../../api/rows/run-answers.ts';
 import { parseExactly } from '../../base/json-parts.ts';
 import { parseReply } from '../../client/client.ts';
 import { progressText } from '../../jobs/work-progress.ts';
-import { acts, textOf } from './client-command.ts';
+import { cellText, sessionAction } from './client-command.ts';
 import { resultLine } from './ended-run.ts';
-import { table, when } from './output.ts';
+import { relativeTime, table } from './output.ts';
 
 export function addRunShow(run: Command): void {
   const show = run
     .command('show')
     .description('show a run with its attempts, progress and result')
     .argument('<run>', 'run ID, as shown by carillon run list');
-  acts(show, async (session, _flags, id = '') => {
+  sessionAction(show, async (session, _flags, id = '') => {
     const reply = await session.ask({ operation: 'run-get', id });
     session.print(
       session.isJson ? `${reply.text}\n` : runText(parseReply(reply, parseExactly) as unknown as WholeRun, Date.now()),
@@ -26,8 +26,8 @@ export function runText(run: WholeRun, nowMs: number): string {
   const { id, job, state, why = run.reason, executions } = run;
   const rows = executions.map((execution) => [
     execution.node_name,
-    textOf(execution.attempt),
-    when(execution.started_at, nowMs),
+    cellText(execution.attempt),
+    relativeTime(execution.started_at, nowMs),
     stateOf(execution),
   ]);
   const results = executions.flatMap(({ result }) => (result === null ? [] : [resultLine(result)]));

@@ -1,10 +1,18 @@
 /** `carillon run stop` cancels individual runs; `carillon job stop` cancels all runs of a job. */
 import type { Command } from 'commander';
-import { counted } from '../../base/counted.ts';
+import { pluralize } from '../../base/counted.ts';
 import { CodedError } from '../../base/errors.ts';
 import { type ClientReply, parseItems, parseReply } from '../../client/client.ts';
-import { askList, askPages } from '../../client/pages.ts';
-import { acts, type ClientFlags, type Document, forEach, given, type Session, textOf } from './client-command.ts';
+import { fetchList, fetchPages } from '../../client/pages.ts';
+import {
+  type ClientFlags,
+  cellText,
+  type Document,
+  definedFields,
+  forEachItem,
+  type Session,
+  sessionAction,
+} from './client-command.ts';
 import { STOP_WAIT } from './run-wait.ts';
 
 /** Maximum number of concurrent stop requests. */
@@ -25,24 +33,24 @@ export function addRunStop(run: Command): void {
     .argument('[run...]', 'run IDs, as shown by carillon run list')
     .option('--key <key>', 'cancel the runs with this deduplication key, including delayed ones')
     .option('--job <name>', 'with --key: only runs of this job');
-  acts<StopFlags>(stop, async (session, { key, job }, ...ids) => {
+  sessionAction<StopFlags>(stop, async (session, { key, job }, ...ids) => {
     if ((key === undefined) === (ids.length === 0)) throw new CodedError('invalid', 'specify either run IDs or --key');
     if (key === undefined && job !== undefined)
       throw new CodedError(
         'invalid',
         `--job can only be used with --key; to cancel all runs of the job, use carillon job stop ${job}`,
       );
-    return key === undefined ? stopRuns(session, ids) : stopKeyed(session, given({ key, job }));
+    return key === undefined ? stopRuns(session, ids) : stopKeyed(session, definedFields({ key, job }));
   });
 }
 
 async function stopKeyed(session: Session, which: Readonly<Record<string, string>>): Promise<number> {
   const query = { ...which, state: OPEN.join(), consistent: 'true' };
-  const { items } = await askPages(session, { operation: 'run-list', query }, STOPS_MAX);
+  const { items } = await fetchPages(session, { operation: 'run-list', query }, STOPS_MAX);
   if (items.length === 0) session.note(`no active run has the key ${which['key']}`);
   return stopRuns(
     session,
-    items.map(({ id }) => textOf(id)),
+    items.map(({ id }) => cellText(id)),
   );
 }
 
@@ -58,18 +66,18 @@ export function addJobStop(job: Command): void {
     .description('cancel all pending and running runs of the given jobs')
     .argument('<name...>', 'job names')
     .option('--delayed', 'also cancel delayed runs');
-  acts<JobStopFlags>(stop, async (session, { delayed = false }, ...names) => {
+  sessionAction<JobStopFlags>(stop, async (session, { delayed = false }, ...names) => {
     let exitCode = 0;
-    const ofNames = await forEach(session, names, async (name) => {
-      const runs = parseItems(await askList(session, { operation: 'runs', name }, {}));
+    const ofNames = await forEachItem(session, names, async (name) => {
+      const runs = parseItems(await fetchList(session, { operation: 'runs', name }, {}));
       const open = runs.filter(({ state }) => state === 'pending' || state === 'running');
       const later = await delayedRuns(session, name, delayed ? Number.POSITIVE_INFINITY : STOPS_MAX);
-      const ids = [...open, ...(delayed ? later : [])].map(({ id }) => textOf(id));
+      const ids = [...open, ...(delayed ? later : [])].map(({ id }) => cellText(id));
       if (ids.length === 0 && !session.isJson) session.print(`job ${name} has no run to stop\n`);
       for (let from = 0; from < ids.length; from += STOPS_MAX)
         exitCode = Math.max(exitCode, await stopRuns(session, ids.slice(from, from + STOPS_MAX)));
       if (delayed || later.length === 0) return;
-      const count = `${later.length === STOPS_MAX ? 'at least ' : ''}${counted(later.length, 'delayed run')}`;
+      const count = `${later.length === STOPS_MAX ? 'at least ' : ''}${pluralize(later.length, 'delayed run')}`;
       const way = `carillon job stop ${name} --delayed${session.where}`;
       session.note(`${count} of job ${name} will still start; to cancel them: ${way}`);
     });
@@ -79,7 +87,7 @@ export function addJobStop(job: Command): void {
 
 async function delayedRuns(session: Session, job: string, limit: number): Promise<readonly Document[]> {
   const query = { job, state: 'delayed', consistent: 'true' };
-  const { items } = await askPages(session, { operation: 'run-list', query }, limit).catch((error: unknown) => {
+  const { items } = await fetchPages(session, { operation: 'run-list', query }, limit).catch((error: unknown) => {
     // Older servers reject the `delayed` state; they have no delayed runs.
     if (error instanceof CodedError && error.code === 'invalid') return { items: [] };
     throw error;
@@ -91,7 +99,7 @@ async function delayedRuns(session: Session, job: string, limit: number): Promis
 function stopRuns(session: Session, ids: readonly string[]): Promise<number> {
   const stopping = ids.map((id) => session.ask({ operation: 'run-stop', id, query: { timeout: STOP_WAIT } }));
   for (const one of stopping) one.catch(() => undefined);
-  return forEach(session, stopping, async (one) => {
+  return forEachItem(session, stopping, async (one) => {
     const reply = await one;
     session.print(session.isJson ? `${reply.text}\n` : stateText(reply));
   });

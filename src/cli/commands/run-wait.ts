@@ -2,15 +2,15 @@
 import type { Command } from 'commander';
 import { CodedError } from '../../base/errors.ts';
 import { parseExactly } from '../../base/json-parts.ts';
-import { isOfOneRequest, parseReply, RUN_TIMEOUT } from '../../client/client.ts';
+import { isRequestError, parseReply, RUN_TIMEOUT } from '../../client/client.ts';
 import { patient } from '../../client/patience.ts';
-import { lookUntilEnded, QUESTION_MS } from '../../client/run-end.ts';
+import { LONG_POLL_MS, pollUntilFinished } from '../../client/run-end.ts';
 import { parseDuration } from '../../jobs/duration.ts';
 import { isFinished } from '../../jobs/run.ts';
 import { exitCodeOfRun, INTERRUPTED, TERMINATED } from '../exit-codes.ts';
-import { acts, type ClientFlags, type Session, textOf } from './client-command.ts';
-import { type RunAnswer, showEndedRun } from './ended-run.ts';
-import { mustHaveUnit } from './output.ts';
+import { type ClientFlags, cellText, type Session, sessionAction } from './client-command.ts';
+import { printFinishedRun, type RunResponse } from './ended-run.ts';
+import { requireUnit } from './output.ts';
 import { waitText } from './waiting-note.ts';
 
 /** How long to wait for a stopped run to exit. Slower runs are still stopped. */
@@ -24,29 +24,29 @@ export function addRunWait(run: Command): void {
     .option('--batch', 'treat the ID as a batch ID from job run-many, and wait for all its runs')
     .option('--timeout <duration>', 'how long to wait; the run continues after the timeout', RUN_TIMEOUT);
   type Flags = ClientFlags & { readonly timeout: string; readonly batch?: boolean };
-  acts<Flags>(wait, async (session, { timeout, batch = false }, id) => {
+  sessionAction<Flags>(wait, async (session, { timeout, batch = false }, id) => {
     readTimeout(timeout);
     // Check the address with a quick request first: a blocking one cannot tell a wrong address from a server restart.
     await session.ask({ operation: batch ? 'batch' : 'run-get', id });
     if (batch) return waitForBatch(session, id, timeout);
     const advice = `run ${id} may still be running; to wait for it: carillon run wait ${id}`;
-    return waitForRun(throughRestarts(session, advice), id, timeout);
+    return waitForRun(acrossRestarts(session, advice), id, timeout);
   });
 }
 
 /** Returns the exit code. The server must already have responded once. */
 export async function waitForBatch(session: Session, id: string, timeout?: string): Promise<number> {
   const advice = `the runs of batch ${id} may still be running; to wait for them: carillon run wait --batch ${id}`;
-  const { ask } = throughRestarts(session, advice);
+  const { ask } = acrossRestarts(session, advice);
   const untilMs = performance.now() + (timeout === undefined ? Number.POSITIVE_INFINITY : readTimeout(timeout));
   do {
-    const waitMs = Math.max(1, Math.min(QUESTION_MS, Math.ceil(untilMs - performance.now())));
+    const waitMs = Math.max(1, Math.min(LONG_POLL_MS, Math.ceil(untilMs - performance.now())));
     const reply = await ask({ operation: 'batch', id, query: { wait: `${waitMs}ms` } });
     const found = parseReply(reply);
     if (found['ended_at'] === null) continue;
     if (session.isJson) session.print(`${reply.text}\n`);
-    const counts = ['succeeded', 'failed', 'cancelled', 'missed'].map((field) => `${textOf(found[field])} ${field}`);
-    const ended = found['runs'] === 1 ? 'the run has ended' : `all ${textOf(found['runs'])} runs have ended`;
+    const counts = ['succeeded', 'failed', 'cancelled', 'missed'].map((field) => `${cellText(found[field])} ${field}`);
+    const ended = found['runs'] === 1 ? 'the run has ended' : `all ${cellText(found['runs'])} runs have ended`;
     session.note(`${ended}: ${counts.join(', ')}`);
     return found['succeeded'] === found['runs'] ? 0 : 1;
   } while (performance.now() < untilMs);
@@ -54,32 +54,32 @@ export async function waitForBatch(session: Session, id: string, timeout?: strin
 }
 
 /** Retries requests across restarts of a server that has already responded. `advice` is appended to the final error. */
-function throughRestarts(session: Session, advice: string): Session {
+function acrossRestarts(session: Session, advice: string): Session {
   session.patience.heard();
-  const { ask } = withPatience(session);
+  const { ask } = withRetries(session);
   const giveUp = (cause: unknown): never => {
-    if (!(cause instanceof CodedError) || isOfOneRequest(cause)) throw cause;
+    if (!(cause instanceof CodedError) || isRequestError(cause)) throw cause;
     throw new CodedError(cause.code, `${cause.message}\n${advice}${session.where}`, { cause });
   };
   return { ...session, ask: (call, subject) => ask(call, subject).catch(giveUp) };
 }
 
 export async function waitForRun(session: Session, id: string, timeout: string): Promise<number> {
-  const { run, text } = await endOfRun(session, id, timeout);
+  const { run, text } = await waitUntilFinished(session, id, timeout);
   if (session.isJson) session.print(`${text}\n`);
-  else showEndedRun(session, run);
+  else printFinishedRun(session, run);
   return exitCodeOfRun(run.state, run.executions ?? []);
 }
 
 /** Throws if the run has not finished within the timeout. */
-export async function endOfRun(
+export async function waitUntilFinished(
   session: Session,
   id: string,
   timeout?: string,
-): Promise<{ readonly run: RunAnswer; readonly text: string }> {
+): Promise<{ readonly run: RunResponse; readonly text: string }> {
   const timeoutMs = timeout === undefined ? Number.POSITIVE_INFINITY : readTimeout(timeout);
-  const { run, text } = await lookUntilEnded(session, id, timeoutMs);
-  if (isFinished(run.state)) return { run: parseExactly(text) as RunAnswer, text };
+  const { run, text } = await pollUntilFinished(session, id, timeoutMs);
+  if (isFinished(run.state)) return { run: parseExactly(text) as RunResponse, text };
   const now =
     run.state === 'pending'
       ? `has not started within ${timeout}: it ${waitText(run, session.where)}`
@@ -91,7 +91,7 @@ export async function endOfRun(
 export function readTimeout(text: string): number {
   const timeoutMs = parseDuration(text) ?? 0;
   if (timeoutMs > 0) return timeoutMs;
-  mustHaveUnit('--timeout', text);
+  requireUnit('--timeout', text);
   throw new CodedError('invalid', `--timeout ${text}: write a duration such as 90s or 10m`);
 }
 
@@ -117,6 +117,6 @@ export function stopOnInterrupt(session: Session, run: string | (() => Promise<s
 }
 
 /** Returns a session that retries requests, but only after a first response has shown the address to be right. */
-export function withPatience(session: Session): Session {
+export function withRetries(session: Session): Session {
   return { ...session, ask: patient(session.ask, session.patience) };
 }

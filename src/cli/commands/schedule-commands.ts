@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander';
 import { CodedError } from '../../base/errors.ts';
 import { parseReply } from '../../client/client.ts';
 import { isJobName } from '../../jobs/ids.ts';
-import { asks, type ClientFlags, clientGroup, given } from './client-command.ts';
+import { type ClientFlags, clientGroup, definedFields, requestAction } from './client-command.ts';
 import { table } from './output.ts';
 
 interface PreviewFlags extends ClientFlags {
@@ -27,7 +27,7 @@ export function scheduleCommands(): Command {
       'after',
       "\nExample:\n  carillon schedule preview '30 2 * * *' --timezone Europe/Berlin --from 2027-03-26T12:00:00Z",
     );
-  asks<PreviewFlags>(
+  requestAction<PreviewFlags>(
     preview.allowExcessArguments(),
     ({ tz, timezone = tz, from, count }, text, ...more) => {
       if (more.length > 0) {
@@ -36,8 +36,8 @@ export function scheduleCommands(): Command {
       }
       const query = { timezone, from, count };
       // A valid job name is never a valid schedule.
-      if (isJobName(text)) return { operation: 'preview', name: text, query: given(query) };
-      return { operation: 'preview', query: given({ ...query, schedule: text }) };
+      if (isJobName(text)) return { operation: 'preview', name: text, query: definedFields(query) };
+      return { operation: 'preview', query: definedFields({ ...query, schedule: text }) };
     },
     (reply) => previewText(parseReply(reply) as unknown as PreviewJson),
   );

@@ -2,10 +2,10 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import type { Command } from 'commander';
-import { counted } from '../../base/counted.ts';
+import { pluralize } from '../../base/counted.ts';
 import { CodedError } from '../../base/errors.ts';
 import { type ClientReply, parseItems, parseReply } from '../../client/client.ts';
-import { acts, asks, type ClientFlags, clientGroup, readText, textOf } from './client-command.ts';
+import { type ClientFlags, cellText, clientGroup, readText, requestAction, sessionAction } from './client-command.ts';
 import { table } from './output.ts';
 
 interface SetFlags extends ClientFlags {
@@ -14,7 +14,7 @@ interface SetFlags extends ClientFlags {
 
 export function secretCommands(): Command {
   const secret = clientGroup('secret', 'manage secrets, which jobs refer to as secret:NAME');
-  acts<SetFlags>(
+  sessionAction<SetFlags>(
     secret
       .command('set')
       .description('create or update a secret, reading its value from standard input')
@@ -35,12 +35,12 @@ export function secretCommands(): Command {
       return 0;
     },
   );
-  asks(
+  requestAction(
     secret.command('list').description('list secrets; values are never shown'),
     () => ({ operation: 'secrets' }),
     listText,
   );
-  asks(
+  requestAction(
     secret
       .command('delete')
       .description('delete secrets; jobs that refer to them will fail')
@@ -48,19 +48,19 @@ export function secretCommands(): Command {
     (_flags, name) => ({ operation: 'secret-delete', name }),
     (_reply, _session, name) => `${name} is deleted\n`,
   );
-  asks(
+  requestAction(
     secret.command('rekey').description('re-encrypt all secrets with the current cluster key after a key rotation'),
     () => ({ operation: 'secret-rekey' }),
-    (reply) => `${counted(Number(parseReply(reply)['rekeyed']), 'secret')} had an earlier key\n`,
+    (reply) => `${pluralize(Number(parseReply(reply)['rekeyed']), 'secret')} had an earlier key\n`,
   );
   return secret;
 }
 
 function listText(reply: ClientReply): string {
   const rows = parseItems(reply).map((secret) => [
-    textOf(secret['name']),
-    textOf(secret['modified_at']),
-    textOf(secret['by']),
+    cellText(secret['name']),
+    cellText(secret['modified_at']),
+    cellText(secret['by']),
     secret['is_old_key'] === true ? 'earlier' : 'present',
   ]);
   return rows.length === 0 ? 'there are no secrets\n' : table(['NAME', 'SET', 'BY', 'KEY'], rows, '');

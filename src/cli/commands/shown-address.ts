@@ -1,6 +1,6 @@
 /** Server addresses: the default, normalization, credentials, and how suggested commands repeat them. */
 import { percentDecoded } from '../../base/percent-text.ts';
-import { withoutSecrets } from '../../client/shown-address.ts';
+import { redactUrl } from '../../client/shown-address.ts';
 
 export const URL_DEFAULT = 'http://127.0.0.1:8080';
 
@@ -12,9 +12,9 @@ export interface Address {
 }
 
 /** Returns this command's connection flags, each with a leading space, to append to a suggested command. */
-export function whereOf({ url, cluster, natsCreds, tokenFile }: Address): string {
+export function connectionFlags({ url, cluster, natsCreds, tokenFile }: Address): string {
   const flags = [
-    ['--url', url === undefined ? undefined : withoutSecrets(url)],
+    ['--url', url === undefined ? undefined : redactUrl(url)],
     ['--cluster', cluster],
     ['--nats-creds', natsCreds],
     ['--token-file', tokenFile],
@@ -29,7 +29,7 @@ export function withScheme(url: string): string {
 }
 
 /** Removes the credentials from a URL and returns them as a header, because `fetch` rejects URLs that contain them. */
-export function takeLogin(url: URL): Readonly<Record<string, string>> {
+export function extractBasicAuth(url: URL): Readonly<Record<string, string>> {
   const { username, password } = url;
   const login = Buffer.from(`${percentDecoded(username)}:${percentDecoded(password)}`).toString('base64');
   url.username = '';

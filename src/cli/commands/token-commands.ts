@@ -2,9 +2,17 @@
 import type { Command } from 'commander';
 import { type ClientReply, parseItems, parseReply } from '../../client/client.ts';
 import { ROLES } from '../../jobs/role.ts';
-import { acts, asks, type ClientFlags, clientGroup, collect, type Document, textOf } from './client-command.ts';
+import {
+  type ClientFlags,
+  cellText,
+  clientGroup,
+  collect,
+  type Document,
+  requestAction,
+  sessionAction,
+} from './client-command.ts';
 import { pairs } from './name-values.ts';
-import { table, when } from './output.ts';
+import { relativeTime, table } from './output.ts';
 
 interface CreateFlags extends ClientFlags {
   readonly role: string;
@@ -35,7 +43,7 @@ export function tokenCommands(): Command {
       'after',
       `\nRoles (each includes the permissions of those above it):\n${ROLE_LINES.join('\n')}\n\nExample:\n  carillon token create deploy --role operator --label team=db --expires 90d`,
     );
-  acts<CreateFlags>(create, async ({ ask, print, note, isJson }, flags, name = '') => {
+  sessionAction<CreateFlags>(create, async ({ ask, print, note, isJson }, flags, name = '') => {
     const { role, jobs, label, nodes, su, secrets, expires } = flags;
     const limits = { labels: label && pairs('--label', label), nodes: nodes && pairs('--nodes', nodes) };
     const reply = await ask({
@@ -43,12 +51,12 @@ export function tokenCommands(): Command {
       name,
       body: JSON.stringify({ role, jobs, su, secrets, expires, ...limits }),
     });
-    print(isJson ? `${reply.text}\n` : `${textOf(parseReply(reply)['token'])}\n`);
+    print(isJson ? `${reply.text}\n` : `${cellText(parseReply(reply)['token'])}\n`);
     note('save this token now: it cannot be shown again. Clients read it from CARILLON_TOKEN');
     return 0;
   });
-  asks(token.command('list').description('list tokens and their permissions'), () => LIST, tokensText);
-  asks(
+  requestAction(token.command('list').description('list tokens and their permissions'), () => LIST, tokensText);
+  requestAction(
     token.command('revoke').description('revoke tokens on all servers').argument('<name...>', 'token names'),
     (_flags, name) => ({ operation: 'token-revoke', ...(name === undefined ? {} : { name }) }),
     (_reply, _session, name) => `token ${name} is revoked\n`,
@@ -60,17 +68,21 @@ const LIST = { operation: 'token-list' } as const;
 
 export function whoamiCommand(): Command {
   const whoami = clientGroup('whoami', 'show your identity and permissions');
-  asks(
+  requestAction(
     whoami,
     () => ({ operation: 'whoami' }),
     (reply) => {
       const me = parseReply(reply);
       const rows = [
-        ['NAME', textOf(me['name'])],
-        ['TOKEN', textOf(me['token'])],
-        ['ROLE', textOf(me['role'])],
+        ['NAME', cellText(me['name'])],
+        ['TOKEN', cellText(me['token'])],
+        ['ROLE', cellText(me['role'])],
       ];
-      const [header = [], ...rest] = [...rows, ['ONLY', limitsOf(me)], ['EXPIRES', when(me['expires_at'], Date.now())]];
+      const [header = [], ...rest] = [
+        ...rows,
+        ['ONLY', scopeText(me)],
+        ['EXPIRES', relativeTime(me['expires_at'], Date.now())],
+      ];
       return table(header, rest, '');
     },
   );
@@ -80,21 +92,21 @@ export function whoamiCommand(): Command {
 function tokensText(reply: ClientReply): string {
   const nowMs = Date.now();
   const rows = parseItems(reply).map((token) => [
-    textOf(token['name']),
-    textOf(token['role']),
-    limitsOf(token),
-    when(token['expires_at'], nowMs),
-    textOf(token['by']),
+    cellText(token['name']),
+    cellText(token['role']),
+    scopeText(token),
+    relativeTime(token['expires_at'], nowMs),
+    cellText(token['by']),
   ]);
   return table(['NAME', 'ROLE', 'ONLY', 'EXPIRES', 'MADE BY'], rows, 'there are no tokens');
 }
 
 /** Formats a token's scope, such as `jobs backup-*, label team=db`. */
-function limitsOf({ jobs, labels, nodes, su, secrets }: Document): string {
+function scopeText({ jobs, labels, nodes, su, secrets }: Document): string {
   const list = (word: string, items: unknown): string[] =>
-    Array.isArray(items) ? items.map((item) => `${word} ${textOf(item)}`) : [];
+    Array.isArray(items) ? items.map((item) => `${word} ${cellText(item)}`) : [];
   const map = (word: string, items: unknown): string[] =>
-    Object.entries(Object(items)).map(([name, value]) => `${word} ${name}=${textOf(value)}`);
+    Object.entries(Object(items)).map(([name, value]) => `${word} ${name}=${cellText(value)}`);
   const named = [...list('su', su), ...list('secret', secrets)];
   return [...list('jobs', jobs), ...map('label', labels), ...map('nodes', nodes), ...named].join(', ') || '-';
 }

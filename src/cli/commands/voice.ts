@@ -4,33 +4,34 @@
  */
 import { CodedError, messageOf, stackOf } from '../../base/errors.ts';
 
-export interface Voice {
+export interface Reporter {
   note(text: string): void;
   warn(text: string): void;
   fail(error: unknown): void;
 }
 
-export function createVoice(
+export function createReporter(
   isJson: boolean,
   write: (text: string) => void = (text) => void process.stderr.write(text),
-): Voice {
-  const say = (value: Readonly<Record<string, string>>): void => write(`${JSON.stringify(value)}\n`);
+): Reporter {
+  const writeLine = (value: Readonly<Record<string, string>>): void => write(`${JSON.stringify(value)}\n`);
   if (isJson) {
     return {
-      note: (note) => say({ note }),
-      warn: (warning) => say({ warning }),
-      fail: (error) => say({ code: error instanceof CodedError ? error.code : 'internal', message: messageOf(error) }),
+      note: (note) => writeLine({ note }),
+      warn: (warning) => writeLine({ warning }),
+      fail: (error) =>
+        writeLine({ code: error instanceof CodedError ? error.code : 'internal', message: messageOf(error) }),
     };
   }
   return {
     note: (text) => write(`${text}\n`),
     warn: (text) => write(`warning: ${text}\n`),
-    fail: (error) => write(`carillon: ${wordsOf(error)}\n`),
+    fail: (error) => write(`carillon: ${errorText(error)}\n`),
   };
 }
 
 /** An error without a code is a bug, so print its stack. */
-function wordsOf(error: unknown): string {
+function errorText(error: unknown): string {
   if (error instanceof CodedError || !(error instanceof Error)) return messageOf(error);
   return stackOf(error);
 }

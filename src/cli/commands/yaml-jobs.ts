@@ -1,5 +1,5 @@
 /** Converts YAML 1.2 job files to JSON. `no` and `on` are strings, and numbers keep their exact digits. */
-import { type JsonOut, WrittenJson, writeJson } from '../../api/json-text.ts';
+import { type JsonOut, RawJson, writeJson } from '../../api/json-text.ts';
 import { CodedError, messageOf } from '../../base/errors.ts';
 import type { ParsedText } from '../../base/text.ts';
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
@@ -13,7 +13,7 @@ export interface YamlValue extends ParsedText {
 
 /** Throws `invalid` with the line number, prefixed by `what`. Empty documents are skipped. */
 export async function parseYamlTexts(written: string, what: string): Promise<readonly YamlValue[]> {
-  const [{ parseAllDocuments, visit, LineCounter }, { adviceFor, slipsIn }] = await Promise.all([
+  const [{ parseAllDocuments, visit, LineCounter }, { adviceFor, findMistakes }] = await Promise.all([
     import('yaml'),
     import('./yaml-slips.ts'),
   ]);
@@ -31,7 +31,10 @@ export async function parseYamlTexts(written: string, what: string): Promise<rea
     // Treat warnings as errors: an unknown tag is only a warning, but would drop its value.
     const [fault] = [...document.errors, ...document.warnings].sort((left, right) => left.pos[0] - right.pos[0]);
     if (fault !== undefined) return refuse(fault.pos[0], fault.message, fault);
-    const slips = slipsIn(document, text).map((slip) => ({ ...slip, at: `line ${lines.linePos(slip.offset).line}` }));
+    const slips = findMistakes(document, text).map((slip) => ({
+      ...slip,
+      at: `line ${lines.linePos(slip.offset).line}`,
+    }));
     const sure = slips.find(({ isDefinite }) => isDefinite);
     if (sure !== undefined) throw new CodedError('invalid', `${what}: ${sure.at}: ${sure.message}`);
     const warnings = slips.map(({ at, message }) => `${what}: ${at}: ${message}`);
@@ -41,7 +44,7 @@ export async function parseYamlTexts(written: string, what: string): Promise<rea
       Scalar: (key, node) => {
         const { value, source } = node;
         if (key !== 'key' && (typeof value === 'number' || typeof value === 'boolean'))
-          node.value = new Plain(value, source ?? String(value));
+          node.value = new SourceScalar(value, source ?? String(value));
       },
     });
     let value: unknown;
@@ -59,7 +62,7 @@ export async function parseYamlTexts(written: string, what: string): Promise<rea
 }
 
 /** A number or boolean with its source text. */
-class Plain {
+class SourceScalar {
   readonly value: number | boolean;
   readonly source: string;
 
@@ -76,11 +79,11 @@ const ALIASES_MAX = 100_000;
 function jobOf(value: unknown): JsonOut {
   if (!isMap(value)) return jsonOf(value);
   return Object.fromEntries(
-    Object.entries(value).map(([name, own]) => [name, jsonOf(own, TEXTS.has(name.toLowerCase()))]),
+    Object.entries(value).map(([name, own]) => [name, jsonOf(own, STRING_FIELDS.has(name.toLowerCase()))]),
   );
 }
 
-const TEXTS: ReadonlySet<string> = new Set(
+const STRING_FIELDS: ReadonlySet<string> = new Set(
   DOCUMENT_FIELDS.filter(({ kind }) => kind.type === 'string' || kind.type === 'object of strings').map(
     ({ json }) => json,
   ),
@@ -89,10 +92,10 @@ const TEXTS: ReadonlySet<string> = new Set(
 const JSON_NUMBER = /^-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?$/;
 
 function jsonOf(value: unknown, isText = false, isInput = false): JsonOut {
-  if (value instanceof Plain) {
+  if (value instanceof SourceScalar) {
     if (isText) return value.source;
     if (typeof value.value === 'boolean') return value.value;
-    if (JSON_NUMBER.test(value.source)) return new WrittenJson(value.source);
+    if (JSON_NUMBER.test(value.source)) return new RawJson(value.source);
     // Keep the source text, or the mode 0644 would become 644. Only a function's input accepts all YAML number formats.
     return isInput ? value.value : value.source;
   }
@@ -104,5 +107,5 @@ function jsonOf(value: unknown, isText = false, isInput = false): JsonOut {
 }
 
 function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
-  return value !== null && typeof value === 'object' && !Array.isArray(value) && !(value instanceof Plain);
+  return value !== null && typeof value === 'object' && !Array.isArray(value) && !(value instanceof SourceScalar);
 }

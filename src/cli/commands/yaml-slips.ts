@@ -2,7 +2,7 @@
 import { type Document, isCollection, isPair, isScalar, type Scalar, visit } from 'yaml';
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
 
-export interface Slip {
+export interface Mistake {
   /** The value's offset in the text. */
   readonly offset: number;
   readonly message: string;
@@ -11,39 +11,44 @@ export interface Slip {
 }
 
 /** Finds values that a valid document silently truncates or misreads. */
-export function slipsIn(document: Document.Parsed, text: string): readonly Slip[] {
-  const slips: Slip[] = [];
+export function findMistakes(document: Document.Parsed, text: string): readonly Mistake[] {
+  const mistakes: Mistake[] = [];
   visit(document, {
     Pair(_place, { key, value }, path) {
       const name = isScalar(key) ? String(key.value) : '';
       if (isScalar(value) && value.type === 'PLAIN') {
-        const slip = slipOf(name, value, text);
-        if (slip !== undefined) slips.push(slip);
-      } else if (isCollection(value) && value.flow === true && TEXTS.has(name.toLowerCase()) && !path.some(isPair)) {
+        const mistake = scalarMistake(name, value, text);
+        if (mistake !== undefined) mistakes.push(mistake);
+      } else if (
+        isCollection(value) &&
+        value.flow === true &&
+        STRING_FIELDS.has(name.toLowerCase()) &&
+        !path.some(isPair)
+      ) {
         const [offset = 0] = value.range ?? [];
-        slips.push({ offset, message: needsQuotes(name, restOfLine(text, offset)), isDefinite: true });
+        mistakes.push({ offset, message: needsQuotes(name, restOfLine(text, offset)), isDefinite: true });
       }
     },
   });
-  return slips;
+  return mistakes;
 }
 
-const TEXTS: ReadonlySet<string> = new Set(
+const STRING_FIELDS: ReadonlySet<string> = new Set(
   DOCUMENT_FIELDS.filter(({ kind }) => kind.type === 'string').map(({ json }) => json),
 );
 
 /** Trailing comments are common in these fields, and a shell would treat `#` the same way. */
 const COMMENTED: ReadonlySet<string> = new Set(['schedule', 'timezone', 'command']);
 
-function slipOf(name: string, { value, tag, comment, range }: Scalar, text: string): Slip | undefined {
+function scalarMistake(name: string, { value, tag, comment, range }: Scalar, text: string): Mistake | undefined {
   const [offset = 0, end = 0] = range ?? [];
   if (tag === '!') return { offset, message: needsQuotes(name, `! ${restOfLine(text, offset)}`), isDefinite: true };
   // A real comment usually has a space after the `#`.
   if (typeof comment !== 'string' || !/^\S/.test(comment) || !/^\s*#/.test(restOfLine(text, end))) return undefined;
   const isCut = name === 'command' && /["']/.test(String(value).replaceAll(/(["']).*?\1/gs, ''));
   // An empty value followed by `#text` may be commented out on purpose.
-  const mayGoOn = value === null || (typeof value === 'string' && !COMMENTED.has(name.toLowerCase()));
-  if (!isCut && !mayGoOn) return undefined;
+  const mayContinue = value === null || (typeof value === 'string' && !COMMENTED.has(name.toLowerCase()));
+  if (!isCut && !mayContinue) return undefined;
   const written = restOfLine(text, offset).trim();
   const sign = `#${comment.split(/\s/)[0]}`;
   const advice = `write ${name}: ${quoted(written)}, or put a space after the # of a comment`;

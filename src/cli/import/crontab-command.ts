@@ -1,5 +1,5 @@
 /** Converts the command and environment of a crontab entry. */
-import { addressesIn } from '../../jobs/addresses.ts';
+import { findEmailAddresses } from '../../jobs/addresses.ts';
 import { VARIABLE_NAME } from '../../jobs/variables.ts';
 import type { Variable } from './crontab-lines.ts';
 
@@ -34,7 +34,7 @@ export function commandFor(command: string, { shell, change }: CommandNeeds): st
 }
 
 /** Variables that configure cron itself and are not copied to the job. */
-const FOR_CRON: ReadonlySet<string> = new Set([
+const CRON_VARIABLES: ReadonlySet<string> = new Set([
   'MAILTO',
   'MAILFROM',
   'CRON_TZ',
@@ -46,29 +46,29 @@ const FOR_CRON: ReadonlySet<string> = new Set([
   'CONTENT_TRANSFER_ENCODING',
 ]);
 
-const STANDARD = { SHELL: '/bin/sh', PATH: '/usr/bin:/bin' };
+const CRON_DEFAULTS = { SHELL: '/bin/sh', PATH: '/usr/bin:/bin' };
 
 export function environmentOf(
   variables: ReadonlyMap<string, Variable>,
   home: string | undefined,
 ): Readonly<Record<string, string>> {
-  const named = [...variables].filter(([name]) => !FOR_CRON.has(name) && VARIABLE_NAME.test(name));
+  const named = [...variables].filter(([name]) => !CRON_VARIABLES.has(name) && VARIABLE_NAME.test(name));
   const own = Object.fromEntries(named.map(([name, { value }]) => [name, value]));
-  return { ...STANDARD, ...own, ...(home === undefined ? {} : { HOME: home }) };
+  return { ...CRON_DEFAULTS, ...own, ...(home === undefined ? {} : { HOME: home }) };
 }
 
 /** Finds `$USER` or `$LOGNAME`. Without a user they are empty, and `rm -r /srv/$LOGNAME` would delete too much. */
-export function userRead(command: string): string | undefined {
+export function userVariableIn(command: string): string | undefined {
   return /\$(?:(?:LOGNAME|USER)\b|\{(?:LOGNAME|USER)\})/.exec(command)?.[0];
 }
 
 export function receiversOf(mailTo: string): Readonly<Record<string, unknown>> | undefined {
-  const to = addressesIn(mailTo);
+  const to = findEmailAddresses(mailTo);
   return to.length === 0 ? undefined : { to };
 }
 
 export function noteOnVariable(name: string, value: string): string | undefined {
-  if (name === 'MAILTO' && value !== '' && addressesIn(value).length === 0)
+  if (name === 'MAILTO' && value !== '' && findEmailAddresses(value).length === 0)
     return `MAILTO: ${value} is a local mailbox: use an email address for failure notifications`;
   if (name === 'RANDOM_DELAY') return 'RANDOM_DELAY: the jobs start at their time, without a delay';
   if (name === 'CRON_TZ')

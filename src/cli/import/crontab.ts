@@ -1,10 +1,17 @@
 /** Converts a crontab to jobs with the same schedules, shell, environment and input. */
-import { commandFor, environmentOf, noteOnVariable, receiversOf, splitCommand, userRead } from './crontab-command.ts';
+import {
+  commandFor,
+  environmentOf,
+  noteOnVariable,
+  receiversOf,
+  splitCommand,
+  userVariableIn,
+} from './crontab-command.ts';
 import { type CrontabEntry, readCrontabLines } from './crontab-lines.ts';
 import { hasFixedTime, readCrontabSchedule } from './crontab-schedule.ts';
 import { LABEL } from './former-jobs.ts';
-import { documentOf, type Imported, type ImportedJob, type Note, said } from './import.ts';
-import { Names, nameOfCommand, slug } from './job-names.ts';
+import { documentOf, type Imported, type ImportedJob, type Note, withoutEmpty } from './import.ts';
+import { NameAllocator, nameOfCommand, slug } from './job-names.ts';
 
 export interface CrontabOptions {
   /** Cron's time zone, unless the file sets `CRON_TZ`. */
@@ -23,34 +30,34 @@ export interface CrontabOptions {
 
 export function importCrontab(text: string, options: CrontabOptions): Imported {
   const { entries, unread, variables } = readCrontabLines(text);
-  const notes: Note[] = unread.map(({ line, text: fault }) => leftOut(line, fault));
+  const notes: Note[] = unread.map(({ line, text: fault }) => skippedNote(line, fault));
   for (const { name, value, line } of variables) {
     const note = noteOnVariable(name, value);
     if (note !== undefined) notes.push({ place: line, text: note });
   }
-  const names = new Names();
+  const names = new NameAllocator();
   const jobs: ImportedJob[] = [];
   for (const entry of entries) {
     const read = readEntry(entry, options, names);
-    if (typeof read === 'string') notes.push(leftOut(entry.line, read));
+    if (typeof read === 'string') notes.push(skippedNote(entry.line, read));
     else jobs.push(read);
   }
   return { jobs, notes, crontab: options.source };
 }
 
-function leftOut(place: number, text: string): Note {
+function skippedNote(place: number, text: string): Note {
   return { place, text, isLeftOut: true };
 }
 
 /** Returns the job, or the reason why the entry cannot be imported. */
-function readEntry(entry: CrontabEntry, options: CrontabOptions, names: Names): ImportedJob | string {
+function readEntry(entry: CrontabEntry, options: CrontabOptions, names: NameAllocator): ImportedJob | string {
   const [, user, line = ''] = options.hasUsers
     ? (/^(\S+)\s+(.*)$/s.exec(entry.command) ?? [])
     : ['', options.user, entry.command];
   // Drop the mail and logging options of BSD and Red Hat cron.
   const { command: own, input } = splitCommand(line.replace(/^(?:-[nqs]+\s+)+/, ''));
   if (own === '') return options.hasUsers ? 'a user and a command are missing' : 'a command is missing';
-  const read = user === undefined ? userRead(own) : undefined;
+  const read = user === undefined ? userVariableIn(own) : undefined;
   if (read !== undefined) return `the command reads ${read}: say whose crontab this is with --user`;
   const value = (name: string): string => entry.variables.get(name)?.value ?? '';
   const zone = value('CRON_TZ') || options.zone;
@@ -76,22 +83,22 @@ function readEntry(entry: CrontabEntry, options: CrontabOptions, names: Names): 
     timezone: schedule.startsWith('@every') || isTimeless ? undefined : zone,
     command,
     executor_config: nonEmpty(
-      said({ su: user, cwd: directory, payload: input && Buffer.from(input).toString('base64') }),
+      withoutEmpty({ su: user, cwd: directory, payload: input && Buffer.from(input).toString('base64') }),
     ),
     env: environmentOf(entry.variables, home),
     notify: receiversOf(value('MAILTO')),
-    metadata: nonEmpty(said({ [LABEL]: options.source })),
+    metadata: nonEmpty(withoutEmpty({ [LABEL]: options.source })),
     tags: options.tags,
     // Cron runs on one machine and does not catch up.
     targets: 1,
     catch_up: isTimeless ? undefined : 'none',
     clock_change: hasFixedTime(entry.schedule) && zone !== 'UTC' ? { missing: 'next', repeated: 'once' } : undefined,
   });
-  const doubts = [
+  const warnings = [
     ...(directory === undefined && user === undefined && isRelative ? [HOME_NEEDED] : []),
     ...(input === undefined ? [] : [INPUT]),
   ];
-  return { place: entry.line, document, comment: entry.comment, notes: [...notes, ...doubts] };
+  return { place: entry.line, document, comment: entry.comment, notes: [...notes, ...warnings] };
 }
 
 /** Matches relative paths and references to the home directory. */

@@ -6,7 +6,7 @@ import { parseInstant } from '../../jobs/instant.ts';
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
 import { nextInstant } from '../../jobs/next.ts';
 import { EXECUTORS } from '../../jobs/options/executor-kinds.ts';
-import { dependsOnName, parseSchedule, readAfter } from '../../jobs/schedule.ts';
+import { dependsOnName, parseSchedule, readDkronAfter } from '../../jobs/schedule.ts';
 import type { Zones } from '../../jobs/zone.ts';
 import { documentOf, type Imported, type ImportedJob, type Note } from './import.ts';
 import { namesFor } from './job-names.ts';
@@ -26,8 +26,8 @@ export function importDkron(value: unknown, { zones, serverZones, tags }: DkronO
       throw new CodedError('invalid', `item ${place + 1} is not a job: expected the response of /v1/jobs`);
     return withFieldNames(item as Fields);
   });
-  const told = documents.flatMap(toldTime);
-  const ranked = serverZones.map((zone) => ({ zone, wrong: misfits(told, zone, zones) }));
+  const reported = documents.flatMap(reportedTime);
+  const ranked = serverZones.map((zone) => ({ zone, wrong: countMismatches(reported, zone, zones) }));
   const { zone, wrong } = ranked.reduce((best, other) => (other.wrong < best.wrong ? other : best));
   const notes: Note[] = [];
   // Several zones can match, such as London and UTC in winter, and a machine in UTC has no other candidate.
@@ -40,13 +40,13 @@ export function importDkron(value: unknown, { zones, serverZones, tags }: DkronO
     const text = `the next times that Dkron reports for ${wrong} schedules do not match ${zone}: set the zone of its servers with --timezone`;
     notes.push({ place: '', text });
   }
-  notes.push(...documents.flatMap((document) => loneDependents(document, documents)));
+  notes.push(...documents.flatMap((document) => unlinkedDependents(document, documents)));
   const names = namesFor(documents.map(({ name }) => String(name)));
   return { jobs: documents.map((document) => jobOf(document, { zone, tags, names })), notes };
 }
 
 /** Dkron runs a job's `dependent_jobs` even if their `parent_job` does not point back to it. */
-function loneDependents(parent: Fields, documents: readonly Fields[]): readonly Note[] {
+function unlinkedDependents(parent: Fields, documents: readonly Fields[]): readonly Note[] {
   const dependents = Array.isArray(parent['dependent_jobs']) ? parent['dependent_jobs'] : [];
   const place = String(parent['name']);
   return dependents
@@ -61,7 +61,7 @@ function isInServerZone({ schedule, timezone }: Fields): boolean {
   return text.startsWith('@') || (timezone ?? '') === '';
 }
 
-function toldTime(document: Fields): readonly ToldTime[] {
+function reportedTime(document: Fields): readonly ReportedTime[] {
   const nextMs = readNext(document['next']);
   // Before `starts_at`, Dkron reports that as the next time.
   if (
@@ -82,11 +82,11 @@ interface Context extends Pick<DkronOptions, 'tags'> {
 }
 
 function jobOf(written: Fields, { zone: serverZone, tags, names }: Context): ImportedJob {
-  const document = ofToday(written);
+  const document = upgradeLegacyFormat(written);
   const name = String(document['name']);
   const renamed = names.get(name) ?? name;
   const own = Object.fromEntries(
-    DOCUMENT_FIELDS.flatMap(({ json }) => (isSaid(json, document[json]) ? [[json, document[json]]] : [])),
+    DOCUMENT_FIELDS.flatMap(({ json }) => (isSet(json, document[json]) ? [[json, document[json]]] : [])),
   );
   const notes: string[] = [];
   if (renamed !== name) notes.push(`Dkron calls it ${name}, but job names must be lower-case here`);
@@ -121,7 +121,7 @@ function jobOf(written: Fields, { zone: serverZone, tags, names }: Context): Imp
 }
 
 /** Upgrades the format of early Dkron versions, which had the command and environment as top-level fields. */
-function ofToday({ shell, environment_variables: variables, ...document }: Fields): Fields {
+function upgradeLegacyFormat({ shell, environment_variables: variables, ...document }: Fields): Fields {
   const { command, executor } = document;
   const pairs = Array.isArray(variables) ? variables.map((line) => String(line).split(/=(.*)/s, 2)) : [];
   // In Carillon, a top-level `command` always runs in a shell.
@@ -134,7 +134,7 @@ function ofToday({ shell, environment_variables: variables, ...document }: Field
 }
 
 /** Whether a Dkron field has a non-default value. */
-function isSaid(field: string, value: unknown): boolean {
+function isSet(field: string, value: unknown): boolean {
   if (value === undefined || value === null || value === '' || value === false || value === 0) return false;
   if (typeof value === 'object' && Object.keys(value).length === 0) return false;
   return field !== 'concurrency' || value !== 'allow';
@@ -162,7 +162,7 @@ interface DkronSchedule {
 
 /** `~` is hashed from the job name, so a renamed job gets the values resolved from its Dkron `name`. */
 function readDkronSchedule(text: string, name: string, renamed: string): DkronSchedule {
-  const after = readAfter(text);
+  const after = readDkronAfter(text);
   if (after === undefined) return { schedule: name === renamed ? text : withNumbers(text, name), fields: {} };
   const { schedule, catchUp, catchUpWithinMs } = after;
   const within = catchUpWithinMs === null ? {} : { catch_up_within: formatDuration(catchUpWithinMs) };
@@ -176,17 +176,17 @@ function withNumbers(text: string, name: string): string {
   return `${zone === null ? '' : `TZ=${zone} `}${lines[0].text}`;
 }
 
-interface ToldTime {
+interface ReportedTime {
   readonly name: string;
   readonly schedule: string;
   readonly nextMs: number;
 }
 
 /** Counts the reported next times that do not match their schedule in the zone. */
-function misfits(told: readonly ToldTime[], zone: string, zones: Zones): number {
+function countMismatches(reported: readonly ReportedTime[], zone: string, zones: Zones): number {
   const table = zones.table(zone);
-  if (table === undefined) return told.length;
-  return told.filter(({ name, schedule: text, nextMs }) => {
+  if (table === undefined) return reported.length;
+  return reported.filter(({ name, schedule: text, nextMs }) => {
     const parsed = parseSchedule(text, name);
     if (parsed.type === 'fault' || parsed.schedule.type !== 'cron') return false;
     return nextInstant(parsed.schedule, { zone: table, anchorMs: 0 }, nextMs - 1) !== nextMs;

@@ -1,6 +1,6 @@
 /** Matches a crontab import against a previous one, to keep job names stable and protect other crontabs' jobs. */
 import type { Imported, ImportedJob } from './import.ts';
-import { Names } from './job-names.ts';
+import { NameAllocator } from './job-names.ts';
 
 /** The label that records which crontab a job came from. */
 export const LABEL = 'crontab';
@@ -8,7 +8,7 @@ export const LABEL = 'crontab';
 type Fields = Readonly<Record<string, unknown>>;
 
 /** A job already in the output directory. */
-export interface FormerJob {
+export interface PreviousJob {
   readonly file: string;
   readonly document: Fields;
 }
@@ -16,15 +16,16 @@ export interface FormerJob {
 export interface Matched {
   readonly jobs: readonly ImportedJob[];
   /** Jobs from this crontab whose lines have been removed. */
-  readonly gone: readonly FormerJob[];
+  readonly gone: readonly PreviousJob[];
   /** Jobs from another crontab whose names conflict with this import. */
-  readonly taken: readonly FormerJob[];
+  readonly taken: readonly PreviousJob[];
 }
 
 /** Only crontab entries need matching; jobs from other sources have their own names. */
-export function matchFormer({ jobs, crontab }: Imported, former: readonly FormerJob[]): Matched {
+export function matchPrevious({ jobs, crontab }: Imported, previous: readonly PreviousJob[]): Matched {
   if (crontab === undefined) return { jobs, gone: [], taken: [] };
-  const isOf = (sources: readonly unknown[]) => former.filter(({ document }) => sources.includes(crontabOf(document)));
+  const isOf = (sources: readonly unknown[]) =>
+    previous.filter(({ document }) => sources.includes(crontabOf(document)));
   // Files written by older versions have no crontab label.
   const own = new Set(isOf([undefined, crontab]));
   const kept = new Map<ImportedJob, string>();
@@ -38,18 +39,18 @@ export function matchFormer({ jobs, crontab }: Imported, former: readonly Former
       own.delete(same);
     }
   }
-  const names = new Names(kept.values());
+  const names = new NameAllocator(kept.values());
   const named = jobs.map((job) => {
     const { name: own } = job.document;
     const name = kept.get(job) ?? names.take(names.has(own) ? own.replace(/-\d+$/, '') : own);
     return { ...job, document: { ...job.document, name } };
   });
   const wanted = new Set<unknown>(named.map(({ document }) => document.name));
-  const isWanted = ({ document }: FormerJob) => wanted.has(document['name']);
+  const isWanted = ({ document }: PreviousJob) => wanted.has(document['name']);
   return {
     jobs: named,
     gone: isOf([crontab]).filter((job) => own.has(job) && !isWanted(job)),
-    taken: former.filter((job) => isWanted(job) && ![undefined, crontab].includes(crontabOf(job.document))),
+    taken: previous.filter((job) => isWanted(job) && ![undefined, crontab].includes(crontabOf(job.document))),
   };
 }
 

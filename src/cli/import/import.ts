@@ -40,10 +40,10 @@ export interface Imported {
 
 /** Orders the fields as in the manual and drops empty ones. */
 export function documentOf(fields: JobFields): JobFields {
-  return said(Object.fromEntries(DOCUMENT_FIELDS.map(({ json }) => [json, fields[json]]))) as JobFields;
+  return withoutEmpty(Object.fromEntries(DOCUMENT_FIELDS.map(({ json }) => [json, fields[json]]))) as JobFields;
 }
 
-export function said(fields: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
+export function withoutEmpty(fields: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
   return Object.fromEntries(
     Object.entries(fields).filter(([, value]) => value !== undefined && value !== null && value !== ''),
   );

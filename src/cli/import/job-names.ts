@@ -8,10 +8,10 @@ const WORDS_MAX = 4;
 /** Shell keywords that can precede a command. */
 const KEYWORDS = /^(?:(?:if|then|else|elif|while|until|do|!|\{|\()(?:\s+|$)|\()+/;
 /** Setup commands and shell syntax, which make poor names. */
-const PREPARES =
+const SETUP_COMMANDS =
   /^(?:cd|test|\.|source|export|set|ulimit|umask|sleep|command|true|:|mkdir|perl -e|for|case|fi|done|esac)(?:\s|$)|^[[})]|^$/;
 /** Wrappers and interpreters, which run the program that follows them. */
-export const STANDS_BEFORE: ReadonlySet<string> = new Set(
+export const WRAPPERS: ReadonlySet<string> = new Set(
   [
     'sudo',
     'nice',
@@ -37,14 +37,14 @@ export function nameOfCommand(command: string): string {
       .trim()
       .replace(KEYWORDS, ''),
   );
-  const part = parts.find((own) => !PREPARES.test(own)) ?? '';
+  const part = parts.find((own) => !SETUP_COMMANDS.test(own)) ?? '';
   const words = part.split(/\s+/).filter((word) => !/^[A-Za-z_]\w*=/.test(word));
   const redirected = words.findIndex((word) => /^(?:\d|&)?[<>]/.test(word));
   const own = redirected < 0 ? words : words.slice(0, redirected);
-  const first = own.findIndex((word) => !STANDS_BEFORE.has(baseOf(word)) && isNamed(word));
+  const first = own.findIndex((word) => !WRAPPERS.has(baseOf(word)) && isMeaningful(word));
   if (first < 0) return slug(baseOf(own[0] ?? ''));
   const [program = '', ...rest] = own.slice(first);
-  return slug([baseOf(program), ...rest.filter(isNamed).map(baseOf)].slice(0, WORDS_MAX).join(' '));
+  return slug([baseOf(program), ...rest.filter(isMeaningful).map(baseOf)].slice(0, WORDS_MAX).join(' '));
 }
 
 /** Converts text to a valid job name, or '' if it has no letters or digits. */
@@ -63,7 +63,7 @@ export function slug(text: string, charactersMax = NAME_CHARACTERS_MAX): string 
 }
 
 /** Allocates unique names: `backup`, `backup-2`. */
-export class Names {
+export class NameAllocator {
   readonly #taken: Set<string>;
 
   constructor(taken: Iterable<string> = []) {
@@ -85,7 +85,7 @@ export class Names {
 
 /** Maps another scheduler's job names to valid ones: `Backup DB` becomes `backup-db`. */
 export function namesFor(others: readonly string[]): ReadonlyMap<string, string> {
-  const names = new Names(others.filter(isJobName));
+  const names = new NameAllocator(others.filter(isJobName));
   const nameOf = (own: string) => {
     const name = slug(own, OTHER_CHARACTERS_MAX);
     return isJobName(own) || name === '' ? own : names.take(name);
@@ -97,7 +97,7 @@ export function namesFor(others: readonly string[]): ReadonlyMap<string, string>
 const OTHER_CHARACTERS_MAX = 80;
 
 /** Excludes options, numbers, lock and log files, and shell expansions. */
-function isNamed(word: string): boolean {
+function isMeaningful(word: string): boolean {
   return !/^[-+%"'$`(]|^[\d.:]+[smhd]?$|\.(?:lock|pid|log)$|^$/.test(word);
 }
 

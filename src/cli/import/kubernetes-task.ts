@@ -1,7 +1,7 @@
 /** Converts a CronJob's pod to executor options: a Kubernetes Job, a container on a node, or a shell command. */
 import { formatSize } from '../../jobs/size.ts';
-import { quoted } from '../../jobs/split-words.ts';
-import { said } from './import.ts';
+import { shellQuote } from '../../jobs/split-words.ts';
+import { withoutEmpty } from './import.ts';
 import { type Fields, fieldsIn, listIn } from './manifests.ts';
 
 export const TASK_EXECUTORS = ['kubernetes', 'container', 'shell'] as const;
@@ -45,7 +45,7 @@ function inKubernetes(template: Fields, namespace: string): Task {
 }
 
 function kubernetes(options: Fields): Fields {
-  return { executor: 'kubernetes', executor_config: said(options) };
+  return { executor: 'kubernetes', executor_config: withoutEmpty(options) };
 }
 
 const SHORT_POD = new Set(['containers', 'restartPolicy', 'serviceAccountName', 'serviceAccount']);
@@ -68,7 +68,7 @@ function shortForm(template: Fields): Fields | undefined {
     hasOnly(pod, SHORT_POD) &&
     hasOnly(container, SHORT_CONTAINER) &&
     variables.lost.length === 0 &&
-    pullsAsUsual(container) &&
+    hasDefaultPullPolicy(container) &&
     // `args` without `command` go to the image's entrypoint, which the short form cannot express.
     (container['args'] === undefined || container['command'] !== undefined) &&
     (container['resources'] === undefined || memory.isAll);
@@ -83,7 +83,7 @@ function shortForm(template: Fields): Fields | undefined {
 }
 
 /** Whether the pull policy is the default: `Always` for an untagged or `latest` image, else `IfNotPresent`. */
-function pullsAsUsual({ image, imagePullPolicy: policy }: Fields): boolean {
+function hasDefaultPullPolicy({ image, imagePullPolicy: policy }: Fields): boolean {
   const usual = /:(?!latest$)[^/]+$/.test(String(image)) ? 'IfNotPresent' : 'Always';
   return policy === undefined || policy === usual;
 }
@@ -104,7 +104,7 @@ function inContainer(container: Fields, pod: Fields): Partial<Task> & Pick<Task,
     pull,
     mem_limit: memoryOf(container).limit,
   };
-  const fields = { executor: 'container', executor_config: said(config) };
+  const fields = { executor: 'container', executor_config: withoutEmpty(config) };
   return { fields, notes: [...lost, ...unmounted, ...replacedNotes(container)] };
 }
 
@@ -120,9 +120,9 @@ function inShell(container: Fields): Partial<Task> & Pick<Task, 'notes'> {
   const { own, lost } = variablesOf(container);
   const [program = '', flag, line, ...rest] = command;
   const isLine = /^(?:\/usr)?(?:\/bin\/)?sh$/.test(program) && flag === '-c' && line !== undefined && rest.length === 0;
-  const config = said({ cwd: container['workingDir'], mem_limit: memoryOf(container).limit });
+  const config = withoutEmpty({ cwd: container['workingDir'], mem_limit: memoryOf(container).limit });
   const fields = {
-    command: isLine ? line : command.map(quoted).join(' '),
+    command: isLine ? line : command.map(shellQuote).join(' '),
     executor_config: Object.keys(config).length === 0 ? undefined : config,
     env: own,
   };
@@ -192,7 +192,7 @@ function words(value: unknown): readonly string[] {
 /** Formats arguments as a command line, or as a JSON list if they contain single quotes or newlines. */
 function lineOf(list: readonly string[]): string | undefined {
   if (list.length === 0) return undefined;
-  return list.some((word) => /['\n]/.test(word)) ? JSON.stringify(list) : list.map(quoted).join(' ');
+  return list.some((word) => /['\n]/.test(word)) ? JSON.stringify(list) : list.map(shellQuote).join(' ');
 }
 
 function hasOnly(fields: Fields, names: ReadonlySet<string>): boolean {

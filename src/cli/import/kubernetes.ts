@@ -1,6 +1,6 @@
 /** Converts the scheduling and retry settings of Kubernetes CronJobs. `kubernetes-task.ts` converts the pod. */
 import { documentOf, type Imported, type ImportedJob, type JobFields, type Note } from './import.ts';
-import { Names } from './job-names.ts';
+import { NameAllocator } from './job-names.ts';
 import { type TaskExecutor, taskBy } from './kubernetes-task.ts';
 import { type Fields, fieldsIn, type Manifest, numberIn } from './manifests.ts';
 
@@ -12,7 +12,7 @@ export interface KubernetesOptions {
 }
 
 export function importCronJobs(manifests: readonly Manifest[], options: KubernetesOptions): Imported {
-  const names = new Names();
+  const names = new NameAllocator();
   const jobs: ImportedJob[] = [];
   const notes: Note[] = [];
   for (const manifest of manifests) {
@@ -29,7 +29,7 @@ export function importCronJobs(manifests: readonly Manifest[], options: Kubernet
 function readCronJob(
   { line, comment, fields }: Manifest,
   options: KubernetesOptions,
-  names: Names,
+  names: NameAllocator,
 ): ImportedJob | Note {
   const { name, namespace, labels } = fieldsIn(fields, 'metadata');
   if (text(name) === '') return { place: line, text: 'the CronJob has no name', isLeftOut: true };
@@ -47,8 +47,8 @@ function readCronJob(
     timezone: /^(?:CRON_)?TZ=|^@every/.test(schedule) ? undefined : (spec['timeZone'] ?? options.zone),
     disabled: spec['suspend'] === true ? true : undefined,
     concurrency: CONCURRENCY.get(String(spec['concurrencyPolicy'])),
-    ...latest(numberIn(spec, 'startingDeadlineSeconds'), notes),
-    ...triesOf(job, notes),
+    ...deadlineFields(numberIn(spec, 'startingDeadlineSeconds'), notes),
+    ...retryFields(job, notes),
     keep_runs: keptRuns(spec),
     metadata: labels,
     ...task.fields,
@@ -66,7 +66,7 @@ const CONCURRENCY: ReadonlyMap<string, string> = new Map([
 /** Carillon treats times older than this as catch-up after downtime. */
 const CATCH_UP_SECONDS = 60;
 
-function latest(seconds: number | undefined, notes: string[]): Fields {
+function deadlineFields(seconds: number | undefined, notes: string[]): Fields {
   if (seconds === undefined) return {};
   if (seconds <= CATCH_UP_SECONDS) return { start_within: `${Math.max(1, seconds)}s`, catch_up: 'none' };
   notes.push(
@@ -76,7 +76,7 @@ function latest(seconds: number | undefined, notes: string[]): Fields {
 }
 
 /** By default Kubernetes retries six times, with exponential backoff from ten seconds up to six minutes. */
-function triesOf(job: Fields, notes: string[]): Fields {
+function retryFields(job: Fields, notes: string[]): Fields {
   const seconds = numberIn(job, 'activeDeadlineSeconds');
   const retries = numberIn(job, 'backoffLimit') ?? 6;
   if (seconds !== undefined && retries > 0)

@@ -1,6 +1,6 @@
 /** Detects whether a crontab has a user column, as `/etc/crontab` and `/etc/cron.d` do. */
-import { isUsualUser } from '../../jobs/crontab-line.ts';
-import { STANDS_BEFORE } from './job-names.ts';
+import { isWellKnownUser } from '../../jobs/crontab-line.ts';
+import { WRAPPERS } from './job-names.ts';
 
 const USER = /^[a-z_][a-z0-9_-]{0,31}\$?$/;
 /** Common programs whose first argument is often a path or another program. */
@@ -13,7 +13,7 @@ export function hasUserColumn(path: string, text: string, commands: readonly str
   const header = /^#.*\bdow\s+(user(?:-?name)?\s+)?command/im.exec(text);
   if (header?.[1] !== undefined) return true;
   const words = commands.map((command) => command.split(/\s+/));
-  const named = words.filter(([user = '', next]) => isUsualUser(user) && next !== undefined);
+  const named = words.filter(([user = '', next]) => isWellKnownUser(user) && next !== undefined);
   if (named.length > 0)
     return words.every(([user = '', next]) => USER.test(user) && next !== undefined) ? true : undefined;
   return header === null && words.every(mayNameUser) && words.some(([, next = '']) => beginsCommand(next))
@@ -33,5 +33,5 @@ function beginsCommand(word: string): boolean {
 function isProgram(word: string): boolean {
   // Strip a version suffix, as in php8.2.
   const program = word.replace(/[\d.]+$/, '');
-  return STANDS_BEFORE.has(program) || TOOLS.test(program);
+  return WRAPPERS.has(program) || TOOLS.test(program);
 }

@@ -1,43 +1,43 @@
 /** Starts `carillon agent`, a node that only executes jobs. With an HTTP address, it also serves probes and metrics. */
 import { askPromise } from '../../actors/ask.ts';
 import { systemTurns } from '../../actors/system-turns.ts';
-import { roomCheck } from '../../api/backend/disk-facts.ts';
+import { diskSpaceCheck } from '../../api/backend/disk-facts.ts';
 import { SystemClock } from '../../base/system-clock.ts';
-import { LonelyNode } from '../../cluster/lonely-node.ts';
+import { LeaderlessFailover } from '../../cluster/lonely-node.ts';
 import { openZones } from '../../jobs/system-zones.ts';
-import { openWorkWires } from '../../node/nats-wires.ts';
+import { openWorkTransport } from '../../node/nats-wires.ts';
 import { type RunningNode, startNode } from '../../node/node.ts';
 import { joinAsMember, presenceCheck } from './cluster-member.ts';
-import { beginNode, type ClusterNode, clusterConfig } from './cluster-node.ts';
+import { type ClusterNode, clusterConfig, initProcess } from './cluster-node.ts';
 import { ownHost } from './join-servers.ts';
 import { MainMetrics } from './main-metrics.ts';
-import { doorThrough, openPeers } from './nats-peers.ts';
-import { makeExecutors } from './node-executors.ts';
-import { advertisedAddress, clusterSecrets, mint } from './node-parts.ts';
-import type { Loaded } from './renewal.ts';
+import { openPeers, withPeerAddresses } from './nats-peers.ts';
+import { createExecutors } from './node-executors.ts';
+import { advertisedAddress, clusterSecretKey, mint } from './node-parts.ts';
+import type { LoadedConfig } from './renewal.ts';
 
 const GRACE_MS = 1_000;
 const INSPECT_MS = 2_000;
-const LOOK_MS = 2_000;
+const POLL_MS = 2_000;
 
 /** Returns null if a signal arrives before the node has joined a cluster. */
 export async function startAgentNode(
-  loaded: Loaded,
+  loaded: LoadedConfig,
   version: string,
-  load: () => Promise<Loaded>,
+  load: () => Promise<LoadedConfig>,
 ): Promise<ClusterNode | null> {
   const { settings, secrets } = loaded;
   const { nodeName } = settings;
-  const { plainLog, log, stop, renewal, metrics, onStopProcess } = beginNode('agent', loaded, version, load);
+  const { plainLog, log, stop, renewal, metrics, onStopProcess } = initProcess('agent', loaded, version, load);
   const { apiToken, certificate } = renewal;
   const probing = { nodeName, apiToken, certificate, log, metrics };
   // Load the HTTP server only if it is needed.
   const waiting =
-    settings.http === null ? null : await (await import('./waiting-door.ts')).openWaitingDoor(settings.http, probing);
+    settings.http === null ? null : await (await import('./waiting-door.ts')).openStartupServer(settings.http, probing);
   const onWaiting = (reason: string) => waiting?.setReason(reason);
   const hooks = { onStopProcess, stopAsked: stop.asked, onWaiting };
   const peers = openPeers(settings);
-  const door = doorThrough(secrets.nats, peers);
+  const door = withPeerAddresses(secrets.nats, peers);
   const member = await joinAsMember({ settings, secrets, door, peers, isServer: false, log, metrics, ...hooks });
   if (member === null) {
     await waiting?.close();
@@ -48,7 +48,7 @@ export async function startAgentNode(
   const clock = new SystemClock();
   const host = waiting !== null && settings.join.length > 0 ? await ownHost(settings) : undefined;
   const address = waiting === null ? '' : advertisedAddress(settings, waiting.address, host);
-  const secretKey = clusterSecrets(secrets);
+  const secretKey = clusterSecretKey(secrets);
   const node = await startNode(
     {
       ...clusterConfig(settings, member, version),
@@ -63,10 +63,10 @@ export async function startAgentNode(
       metrics,
       disk,
       zones: openZones(),
-      ...makeExecutors(settings, version, log, directory),
+      ...createExecutors(settings, version, log, directory),
       ...(secretKey === undefined ? {} : { secretBox: secretKey.box }),
       mint,
-      connect: (self) => openWorkWires(way, self, { clock, log, metrics }, { ...member, hearsAll: false }),
+      connect: (self) => openWorkTransport(way, self, { clock, log, metrics }, { ...member, hearsAll: false }),
       servers: () => member.presence.identity.voters ?? member.formation.voters,
       onStopProcess,
     },
@@ -74,25 +74,25 @@ export async function startAgentNode(
   const mainMetrics = new MainMetrics(metrics, { version, directory, cluster: settings.cluster, kind: 'agent' });
   mainMetrics.begin(node);
   const endPushing = mainMetrics.push(settings, () => mainMetrics.text(), log);
-  const lonely = new LonelyNode();
-  const look = async () => {
+  const lonely = new LeaderlessFailover();
+  const poll = async () => {
     // Schedule before awaiting, so that a shutdown in the meantime can cancel the timer and the process can exit.
-    looking = clock.after(LOOK_MS, () => void look(), LOOK_MS / 10);
+    pollTimer = clock.after(POLL_MS, () => void poll(), POLL_MS / 10);
     if (lonely.shouldMove((await leaderCheck(node)).isOk, clock.monotonic())) member.connection.tryOther();
   };
-  let looking = clock.after(LOOK_MS, () => void look());
+  let pollTimer = clock.after(POLL_MS, () => void poll());
   let isDraining = false;
   const checks = async () => [
     natsHealth.check(clock.monotonic()),
     await leaderCheck(node),
     { name: 'not-draining', isOk: !isDraining, detail: isDraining ? 'the node is about to stop' : '' },
-    roomCheck(null, node.shortage()),
+    diskSpaceCheck(null, node.shortage()),
     presenceCheck(member),
   ];
   const http =
     waiting === null
       ? null
-      : (await import('../../api/doors/fastify-probes.ts')).createProbeDoor({
+      : (await import('../../api/doors/fastify-probes.ts')).createProbeServer({
           context: {
             backend: {
               health: async () => ({ checks: await checks() }),
@@ -109,7 +109,7 @@ export async function startAgentNode(
   const url = http === null || waiting === null ? '' : await waiting.handOver(http);
   const close = async () => {
     isDraining = true;
-    looking.cancel();
+    pollTimer.cancel();
     await stop.drain(node);
     await http?.close(GRACE_MS);
     await endPushing();

@@ -4,16 +4,16 @@ import type { KnownServer } from '../../api/backend/backend.ts';
 import { CodedError } from '../../base/errors.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
-import { watchClock } from '../../cluster/clock-watch.ts';
+import { watchClockSkew } from '../../cluster/clock-watch.ts';
 import { type Formation, formOrJoin } from '../../cluster/formation.ts';
 import { type Identity, openIdentity } from '../../cluster/identity.ts';
-import { LonelyNode } from '../../cluster/lonely-node.ts';
+import { LeaderlessFailover } from '../../cluster/lonely-node.ts';
 import type { NatsConnection } from '../../cluster/nats-connection.ts';
-import type { NatsDoor } from '../../cluster/nats-door.ts';
-import { openNatsHall } from '../../cluster/nats-hall.ts';
+import type { NatsEndpoint } from '../../cluster/nats-door.ts';
+import { openNatsDiscovery } from '../../cluster/nats-hall.ts';
 import { PeerBoots } from '../../cluster/peer-boots.ts';
 import type { Presence } from '../../cluster/presence.ts';
-import { type NatsWay, openWorkConnection } from '../../node/nats-wires.ts';
+import { type NatsAccess, openWorkConnection } from '../../node/nats-wires.ts';
 import { KNOWN_LEVEL } from '../../scheduler/state/feature-level.ts';
 import type { Disk } from '../../store/disk.ts';
 import { openSystemDisk } from '../../store/system-disk.ts';
@@ -30,7 +30,7 @@ export interface Member {
   readonly identity: Identity;
   readonly formation: Formation;
   readonly presence: Presence;
-  readonly way: NatsWay;
+  readonly way: NatsAccess;
   readonly connection: NatsConnection;
   readonly natsHealth: NatsHealth;
   readonly boots: PeerBoots;
@@ -38,11 +38,11 @@ export interface Member {
   close(): Promise<void>;
 }
 
-export interface Joining {
+export interface JoinOptions {
   readonly settings: NodeSettings;
   readonly secrets: Secrets;
   /** The NATS addresses and credentials. */
-  readonly door: NatsDoor;
+  readonly door: NatsEndpoint;
   /** Null with an external NATS. */
   readonly peers: NatsPeers | null;
   /** The address of this server's `nats-server`, announced to other nodes. */
@@ -59,9 +59,9 @@ export interface Joining {
 }
 
 /** Returns null if a signal arrives while waiting for other nodes. */
-export async function joinAsMember(joining: Joining): Promise<Member | null> {
-  const { settings, secrets, door, peers, natsPeer, log, isServer, metrics, stopAsked, onStopProcess } = joining;
-  const { onWaiting, onFresh = () => {} } = joining;
+export async function joinAsMember(options: JoinOptions): Promise<Member | null> {
+  const { settings, secrets, door, peers, natsPeer, log, isServer, metrics, stopAsked, onStopProcess } = options;
+  const { onWaiting, onFresh = () => {} } = options;
   const clock = new SystemClock();
   const natsHealth = new NatsHealth();
   const surroundings = {
@@ -73,10 +73,10 @@ export async function joinAsMember(joining: Joining): Promise<Member | null> {
   const disk = await openSystemDisk(directory);
   const { clusterKey: key, otherClusterKey: otherKey } = secrets;
   const keys = { key, ...(otherKey === undefined ? {} : { otherKey }) };
-  const way: NatsWay = { door, ...keys, nodeName: settings.nodeName };
+  const way: NatsAccess = { door, ...keys, nodeName: settings.nodeName };
   const connection = openWorkConnection(way, surroundings);
   const boots = new PeerBoots();
-  const endMoving = moveWhileLonely(connection, clock);
+  const endMoving = rotateNatsWhileIsolated(connection, clock);
   const stopping = new AbortController();
   void stopAsked.then(() => stopping.abort(STOPPED));
   let joined: JoinedServers | undefined;
@@ -90,7 +90,7 @@ export async function joinAsMember(joining: Joining): Promise<Member | null> {
       onFresh(directory);
       if (isServer && settings.join.length > 0) joined = new JoinedServers(settings, secrets.nats);
     }
-    const discovery = openNatsHall({
+    const discovery = openNatsDiscovery({
       ...surroundings,
       speaker: { nodeId: opened.nodeId, boot: opened.boot, name: opened.nodeName, isServer, ...keys },
       clusterName: settings.cluster,
@@ -119,7 +119,7 @@ export async function joinAsMember(joining: Joining): Promise<Member | null> {
     endMoving();
     joined?.close();
     const endLearning = peers === null ? () => {} : learnPeers(peers, presence, clock);
-    const endClockWatch = watchClock({ servers: () => presence.peerServers, clock, log });
+    const endClockWatch = watchClockSkew({ servers: () => presence.peerServers, clock, log });
     const close = async () => {
       endLearning();
       endClockWatch();
@@ -140,37 +140,37 @@ export async function joinAsMember(joining: Joining): Promise<Member | null> {
 
 /** Periodically records the `nats-server` addresses of all servers, including those missing from the settings. */
 function learnPeers(peers: NatsPeers, presence: Presence, clock: SystemClock): () => void {
-  const look = (): void => {
+  const poll = (): void => {
     const fellows = presence.peerServers;
     // Use the newest membership that any server reports.
     const [newest] = [...fellows].sort((left, right) => right.here.membershipIndex - left.here.membershipIndex);
     const { voters = null, learners = [] } = newest?.here ?? {};
     peers.update(fellows, [...(voters ?? []), ...learners]);
-    timer = clock.after(LEARN_MS, look, LEARN_MS / 10);
+    timer = clock.after(LEARN_MS, poll, LEARN_MS / 10);
   };
-  let timer = clock.after(LEARN_MS, look);
+  let timer = clock.after(LEARN_MS, poll);
   return () => timer.cancel();
 }
 
 const LEARN_MS = 5_000;
 
 /** Rotates through the NATS servers until the cluster is found, in case the first one is partitioned from it. */
-function moveWhileLonely(connection: NatsConnection, clock: SystemClock): () => void {
-  const lonely = new LonelyNode();
-  const look = (): void => {
+function rotateNatsWhileIsolated(connection: NatsConnection, clock: SystemClock): () => void {
+  const lonely = new LeaderlessFailover();
+  const poll = (): void => {
     if (lonely.shouldMove(false, clock.monotonic())) connection.tryOther();
-    timer = clock.after(LONELY_LOOK_MS, look, LONELY_LOOK_MS / 10);
+    timer = clock.after(ISOLATION_POLL_MS, poll, ISOLATION_POLL_MS / 10);
   };
-  let timer = clock.after(0, look);
+  let timer = clock.after(0, poll);
   return () => timer.cancel();
 }
 
-const LONELY_LOOK_MS = 1_000;
+const ISOLATION_POLL_MS = 1_000;
 
 /** Returns recently seen servers that have no cluster and can be added to this one. */
 export function waitingServers({ presence }: Pick<Member, 'presence'>, nowMs: number): readonly KnownServer[] {
   return presence.peers
-    .heardWithin(WAITING_HEARD_MS, nowMs)
+    .heardWithin(WAITING_SEEN_MS, nowMs)
     .filter(({ here }) => here.isServer && here.stage === 'forming' && here.clusterUuid === null)
     .map(({ nodeId, here }) => ({ node: nodeId, name: here.name, knownLevel: here.knownLevel }))
     .sort((left, right) => (left.name < right.name ? -1 : 1));
@@ -186,20 +186,20 @@ export function heardNodes(
   { presence, way }: Pick<Member, 'presence' | 'way'>,
   nowMs: number,
 ): ReadonlySet<string> | string {
-  if (nowMs - presence.echoMs > SERVER_HEARD_MS) return addressOf(way);
-  const others = presence.peers.heardWithin(SERVER_HEARD_MS, nowMs).map(({ nodeId }) => nodeId);
+  if (nowMs - presence.echoMs > SERVER_SEEN_MS) return addressOf(way);
+  const others = presence.peers.heardWithin(SERVER_SEEN_MS, nowMs).map(({ nodeId }) => nodeId);
   return new Set([presence.identity.nodeId, ...others]);
 }
 
 /** For display. */
-export function addressOf({ door }: Pick<NatsWay, 'door'>): string {
+export function addressOf({ door }: Pick<NatsAccess, 'door'>): string {
   return door.servers.join(', ');
 }
 
 /** Servers announce themselves every two seconds. */
-const SERVER_HEARD_MS = 3_500;
+const SERVER_SEEN_MS = 3_500;
 /** Waiting servers announce themselves four times a second. */
-const WAITING_HEARD_MS = 3_000;
+const WAITING_SEEN_MS = 3_000;
 
 /** Fails on conflicts that need an operator, such as a duplicate node name or a second cluster. */
 export function presenceCheck({ presence }: Pick<Member, 'presence'>) {

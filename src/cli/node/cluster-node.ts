@@ -5,7 +5,7 @@ import type { ServerSettings } from '../settings/read-settings.ts';
 import type { Member } from './cluster-member.ts';
 import { StopSignals } from './dev-signals.ts';
 import { nodeConfig, stopProcessWith } from './node-parts.ts';
-import { type Loaded, Renewal } from './renewal.ts';
+import { ConfigReloader, type LoadedConfig } from './renewal.ts';
 
 export interface ClusterNode {
   /** Empty without HTTP. */
@@ -20,7 +20,12 @@ export interface ClusterNode {
 }
 
 /** Sets up logging, signal handling, configuration reload and metrics. */
-export function beginNode(kind: 'server' | 'agent', loaded: Loaded, version: string, load: () => Promise<Loaded>) {
+export function initProcess(
+  kind: 'server' | 'agent',
+  loaded: LoadedConfig,
+  version: string,
+  load: () => Promise<LoadedConfig>,
+) {
   const { settings, secrets } = loaded;
   // The node adds its own name to log lines.
   const plainLog = createPinoLog({ level: settings.logLevel });
@@ -28,7 +33,7 @@ export function beginNode(kind: 'server' | 'agent', loaded: Loaded, version: str
   log.info(`${kind} starts`, { version, cluster: settings.cluster, pid: process.pid });
   for (const warning of secrets.warnings) log.warn(warning);
   const stop = new StopSignals(settings.drainMs, log);
-  const renewal = new Renewal(load, loaded, log);
+  const renewal = new ConfigReloader(load, loaded, log);
   const metrics = createPromMetrics({ process: true });
   renewal.certificate?.watch(metrics);
   return { plainLog, log, stop, renewal, metrics, onStopProcess: stopProcessWith(log) };

@@ -68,7 +68,7 @@ function tokenHeader(apiTokenFile: string): string {
 const SAMPLE_JOB = 'hello';
 
 /** Calls the node's HTTP API in-process, because its certificate may not be valid for the local address. */
-export type AskItself = (request: {
+export type LocalRequest = (request: {
   readonly method: 'GET' | 'POST';
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
@@ -76,21 +76,21 @@ export type AskItself = (request: {
 }) => Promise<{ readonly statusCode: number; readonly body: string }>;
 
 /** Statuses to retry: a server on a busy machine returns them for a while. */
-const SLOW: ReadonlySet<number> = new Set([429, 503, 504]);
-const AGAIN_MS = 100;
+const RETRY_STATUSES: ReadonlySet<number> = new Set([429, 503, 504]);
+const RETRY_MS = 100;
 
 /** Creates a sample job that fires every second, unless a job with that name exists. */
-export async function putSampleJob(ask: AskItself, token: string | null): Promise<void> {
+export async function putSampleJob(send: LocalRequest, token: string | null): Promise<void> {
   const headers: Record<string, string> = token === null ? {} : { Authorization: `Bearer ${token}` };
-  const insist: AskItself = async (request) => {
+  const withRetry: LocalRequest = async (request) => {
     for (;;) {
-      const answer = await ask(request);
-      if (!SLOW.has(answer.statusCode)) return answer;
-      await pauseFor(AGAIN_MS);
+      const response = await send(request);
+      if (!RETRY_STATUSES.has(response.statusCode)) return response;
+      await pauseFor(RETRY_MS);
     }
   };
-  let answer = await insist({ method: 'GET', url: `/v1/jobs/${SAMPLE_JOB}?consistent=true`, headers });
-  if (answer.statusCode === 404) {
+  let response = await withRetry({ method: 'GET', url: `/v1/jobs/${SAMPLE_JOB}?consistent=true`, headers });
+  if (response.statusCode === 404) {
     const payload = JSON.stringify({
       name: SAMPLE_JOB,
       displayname: 'Says hello every second',
@@ -99,10 +99,10 @@ export async function putSampleJob(ask: AskItself, token: string | null): Promis
       command: 'echo "hello from $CARILLON_JOB, due at $CARILLON_SCHEDULED_AT"',
       targets: 1,
     });
-    answer = await insist({ method: 'POST', url: '/v1/jobs', headers, payload });
+    response = await withRetry({ method: 'POST', url: '/v1/jobs', headers, payload });
   }
-  if (answer.statusCode >= 300) {
-    throw new CodedError('internal', `the sample job was refused: ${answer.statusCode} ${answer.body}`);
+  if (response.statusCode >= 300) {
+    throw new CodedError('internal', `the sample job was refused: ${response.statusCode} ${response.body}`);
   }
 }
 

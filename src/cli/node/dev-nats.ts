@@ -6,14 +6,14 @@ import { readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Log } from '../../base/telemetry.ts';
-import { endNatsServer, findNatsServer, startNatsServer } from './system-nats-server.ts';
+import { findNatsServer, startNatsServer, stopNatsServer } from './system-nats-server.ts';
 
 export interface DevNats {
   readonly url: string;
   stop(): Promise<void>;
 }
 
-const LOOK_MS = 20;
+const POLL_MS = 20;
 
 /** Returns null if there is no `nats-server` or it fails to start; the node works without it. */
 export async function startDevNats(log: Pick<Log, 'warn'>): Promise<DevNats | null> {
@@ -22,11 +22,11 @@ export async function startDevNats(log: Pick<Log, 'warn'>): Promise<DevNats | nu
   const ports = temporaryDirectory('carillon-nats-');
   const directory = ports.path;
   const token = randomBytes(16).toString('hex');
-  const words = ['-a', '127.0.0.1', '-p', '-1', '--auth', token, '--ports_file_dir', directory];
-  const child = startNatsServer(binary, words);
+  const args = ['-a', '127.0.0.1', '-p', '-1', '--auth', token, '--ports_file_dir', directory];
+  const child = startNatsServer(binary, args);
   child.stderr?.resume();
   const stop = async () => {
-    await endNatsServer(child);
+    await stopNatsServer(child);
     await rm(directory, { recursive: true, force: true });
     ports.forget();
   };
@@ -47,24 +47,24 @@ async function portOf(directory: string, child: ChildProcess): Promise<string | 
     const text = name === undefined ? '' : await readFile(join(directory, name), 'utf8');
     const port = /"nats:\/\/127\.0\.0\.1:([0-9]+)"/.exec(text)?.[1];
     if (port !== undefined) return port;
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
   return undefined;
 }
 
 /** A resource that is removed on process exit unless it was cleaned up earlier. */
-export interface Leftover {
+export interface ExitCleanup {
   /** Cancels the exit hook after a normal cleanup. */
   forget(): void;
 }
 
 /** Creates the directory and registers its removal synchronously, so that it cannot leak. */
-export function temporaryDirectory(prefix: string): Leftover & { readonly path: string } {
+export function temporaryDirectory(prefix: string): ExitCleanup & { readonly path: string } {
   const path = mkdtempSync(join(tmpdir(), prefix));
   return { path, ...atExit(() => rmSync(path, { recursive: true, force: true, maxRetries: 3, retryDelay: 20 })) };
 }
 
-function atExit(remove: () => void): Leftover {
+function atExit(remove: () => void): ExitCleanup {
   const onExit = () => {
     try {
       remove();

@@ -3,33 +3,33 @@ import { rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { ServerBackend } from '../../api/backend/server-backend.ts';
 import type { ApiContext } from '../../api/call.ts';
-import { createHttpDoor } from '../../api/doors/fastify-http.ts';
+import { createHttpTransport } from '../../api/doors/fastify-http.ts';
 import { parseNatsAddress } from '../../api/doors/nats-address.ts';
 import { CodedError, type ErrorCode } from '../../base/errors.ts';
 import { createPinoLog } from '../../base/pino-log.ts';
 import { createPromMetrics } from '../../base/prom-metrics.ts';
-import { tellingSlow } from '../../base/slow-work.ts';
+import { warnIfSlow } from '../../base/slow-work.ts';
 import { pauseFor, SystemClock } from '../../base/system-clock.ts';
 import type { Log } from '../../base/telemetry.ts';
-import type { NatsDoor } from '../../cluster/nats-door.ts';
-import { moreExecutors } from '../../jobs/node-executors.ts';
+import type { NatsEndpoint } from '../../cluster/nats-door.ts';
+import { extraExecutors } from '../../jobs/node-executors.ts';
 import type { RunningNode } from '../../node/node.ts';
 import type { NodeView } from '../../scheduler/state/views.ts';
 import type { Disk } from '../../store/disk.ts';
 import { openSystemDisk } from '../../store/system-disk.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
-import type { AskItself, DevNode } from './dev-banner.ts';
+import type { DevNode, LocalRequest } from './dev-banner.ts';
 import { type DevNats, startDevNats, temporaryDirectory } from './dev-nats.ts';
 import { StopSignals } from './dev-signals.ts';
 import {
   advertisedAddress,
+  devSecretKey,
   nodeConfig,
-  ownSecrets,
+  type ReservedAddress,
+  reserveAddress,
   stopProcessWith,
-  type TakenAddress,
-  takeAddress,
 } from './node-parts.ts';
-import { type Loaded, Renewal } from './renewal.ts';
+import { ConfigReloader, type LoadedConfig } from './renewal.ts';
 import type { Secrets } from './secrets.ts';
 import { startServing } from './serving-node.ts';
 
@@ -38,18 +38,18 @@ const GRACE_MS = 1_000;
 
 /** `afterHttp` is called once the API is up, before waiting for NATS. */
 export async function startDevNode(
-  loaded: Loaded<ServerSettings>,
+  loaded: LoadedConfig<ServerSettings>,
   version: string,
-  load: () => Promise<Loaded>,
-  afterHttp: (ask: AskItself) => Promise<void>,
+  load: () => Promise<LoadedConfig>,
+  afterHttp: (ask: LocalRequest) => Promise<void>,
 ): Promise<DevNode> {
   const sinceMs = performance.now();
   const { settings, secrets } = loaded;
   const log = createPinoLog({ level: settings.logLevel });
   for (const warning of secrets.warnings) log.warn(warning);
-  const address = await takeAddress(settings.http);
+  const address = await reserveAddress(settings.http);
   const stop = new StopSignals(settings.drainMs, log);
-  const renewal = new Renewal(load, loaded, log);
+  const renewal = new ConfigReloader(load, loaded, log);
   const temporary = settings.dataDir === '' ? temporaryDirectory('carillon-dev-') : null;
   const directory = temporary?.path ?? resolve(settings.dataDir);
   const disk = await openSystemDisk(directory);
@@ -63,8 +63,8 @@ export async function startDevNode(
     temporary.forget();
   };
   try {
-    const starting = { settings, version, log, stop, renewal, secrets, address, directory, afterHttp };
-    const { close, ...urls } = await startOn(disk, startingNats, starting);
+    const options = { settings, version, log, stop, renewal, secrets, address, directory, afterHttp };
+    const { close, ...urls } = await startOn(disk, startingNats, options);
     const startMs = Math.round(performance.now() - sinceMs);
     const ended = stop.asked.then(close).then(removeTemporary);
     return { ...urls, directory, isTemporary: temporary !== null, version, startMs, ended };
@@ -76,43 +76,43 @@ export async function startDevNode(
   }
 }
 
-interface Starting {
+interface StartOptions {
   readonly settings: ServerSettings;
   readonly version: string;
   readonly log: Log;
   readonly stop: StopSignals;
-  readonly renewal: Renewal;
+  readonly renewal: ConfigReloader;
   readonly secrets: Secrets;
-  readonly address: TakenAddress;
+  readonly address: ReservedAddress;
   readonly directory: string;
-  readonly afterHttp: (ask: AskItself) => Promise<void>;
+  readonly afterHttp: (ask: LocalRequest) => Promise<void>;
 }
 
 type Started = Pick<DevNode, 'url' | 'natsUrl'> & { readonly close: () => Promise<void> };
 
-async function startOn(disk: Disk, startingNats: Promise<DevNats | null>, starting: Starting): Promise<Started> {
-  const { settings, version, log, renewal, address } = starting;
+async function startOn(disk: Disk, startingNats: Promise<DevNats | null>, options: StartOptions): Promise<Started> {
+  const { settings, version, log, renewal, address } = options;
   const metrics = createPromMetrics({ process: true });
   const slow = { clock: new SystemClock({ unref: true }), log };
   const { apiToken, certificate } = renewal;
   certificate?.watch(metrics);
   const { node, backend, context, keepFresh } = await startServing({
-    ...starting,
+    ...options,
     metrics,
     onStopProcess: stopProcessWith(log),
     disk,
-    secretKey: await ownSecrets(disk),
+    secretKey: await devSecretKey(disk),
     nats: null,
-    findNats: async () => natsDoor(starting, (await startingNats)?.url),
+    findNats: async () => natsEndpointOf(options, (await startingNats)?.url),
     config: { ...nodeConfig(settings, version), formation: null, address: advertisedAddress(settings, address) },
     platform: { connect: null },
   });
-  const http = createHttpDoor({ context, nodeName: settings.nodeName, version, apiToken, certificate });
+  const http = createHttpTransport({ context, nodeName: settings.nodeName, version, apiToken, certificate });
   let url: string;
   try {
     address.release();
     url = await http.listen(address);
-    await tellingSlow(slow, 'the leadership of its cluster of one', untilItCanRun(backend, node));
+    await warnIfSlow(slow, 'the leadership of its cluster of one', waitUntilRunnable(backend, node));
   } catch (error) {
     await http.close(1_000);
     await node.stop();
@@ -120,16 +120,16 @@ async function startOn(disk: Disk, startingNats: Promise<DevNats | null>, starti
   }
   await backend.refreshFacts();
   const endRefreshing = keepFresh(log);
-  const sample = starting.afterHttp((request) => http.instance.inject(request));
-  await tellingSlow(slow, 'an answer of its own API', sample);
-  const nats = await tellingSlow(slow, 'nats-server', startingNats);
+  const sample = options.afterHttp((request) => http.instance.inject(request));
+  await warnIfSlow(slow, 'an answer of its own API', sample);
+  const nats = await warnIfSlow(slow, 'nats-server', startingNats);
   const natsUrl = nats?.url ?? (settings.natsUrl === '' ? null : settings.natsUrl);
-  const door = natsDoor(starting, nats?.url);
-  const service = door === null ? null : await openNatsDoor(starting, context, door);
+  const door = natsEndpointOf(options, nats?.url);
+  const service = door === null ? null : await startNatsApi(options, context, door);
   if (service === null) metrics.gauge('carillon_nats_connected', 0, { connection: 'api' });
   const close = async () => {
     service?.setReady(false);
-    await starting.stop.drain(node);
+    await options.stop.drain(node);
     // Close after the drain, so that clients waiting for a run get its result.
     await Promise.all([service?.stop(GRACE_MS), http.close(GRACE_MS)]);
     await endRefreshing();
@@ -140,12 +140,12 @@ async function startOn(disk: Disk, startingNats: Promise<DevNats | null>, starti
 }
 
 /** Returns the configured NATS, or else the one at `url` that `dev` started, or null. */
-function natsDoor({ secrets }: Starting, url: string | undefined): NatsDoor | null {
+function natsEndpointOf({ secrets }: StartOptions, url: string | undefined): NatsEndpoint | null {
   if (secrets.nats.servers.length > 0) return secrets.nats;
   return url === undefined ? null : parseNatsAddress(url);
 }
 
-async function openNatsDoor({ settings, version }: Starting, context: ApiContext, door: NatsDoor) {
+async function startNatsApi({ settings, version }: StartOptions, context: ApiContext, door: NatsEndpoint) {
   // Loaded late, so that it does not delay HTTP or the first run.
   const { startNatsService } = await import('../../api/doors/nats-service.ts');
   const { cluster, nodeName } = settings;
@@ -155,32 +155,38 @@ async function openNatsDoor({ settings, version }: Starting, context: ApiContext
   return service;
 }
 
-const LOOK_MS = 10;
+const POLL_MS = 10;
 /** Polling backs off, to leave a busy machine time for the start-up itself. */
-const LOOK_MS_MAX = 250;
+const POLL_MS_MAX = 250;
 
 /** Transient errors from a slow server. */
-const PASSING: ReadonlySet<ErrorCode> = new Set(['deadline', 'overloaded', 'mailbox-full', 'no-leader', 'not-leader']);
+const TRANSIENT_CODES: ReadonlySet<ErrorCode> = new Set([
+  'deadline',
+  'overloaded',
+  'mailbox-full',
+  'no-leader',
+  'not-leader',
+]);
 
 /** About 2 s. On a nearly full disk the feature level is not raised, so the executors would never be recorded. */
-const EXECUTOR_LOOKS_MAX = 32;
+const EXECUTOR_POLLS_MAX = 32;
 
 /**
  * Waits until the node can run jobs: it has elected itself and registered this incarnation. A new cluster records the
  * node's executors slightly later, after raising its feature level.
  */
-export async function untilItCanRun(
+export async function waitUntilRunnable(
   backend: Pick<ServerBackend, 'health' | 'members'>,
   { self }: { readonly self: Pick<RunningNode['self'], 'node' | 'boot'> },
 ): Promise<void> {
-  let looksLeft = EXECUTOR_LOOKS_MAX;
-  for (let pauseMs = LOOK_MS; ; pauseMs = Math.min(1.1 * pauseMs, LOOK_MS_MAX)) {
+  let pollsLeft = EXECUTOR_POLLS_MAX;
+  for (let pauseMs = POLL_MS; ; pauseMs = Math.min(1.1 * pauseMs, POLL_MS_MAX)) {
     const own = await ownRow(backend, self).catch((error: unknown) => {
-      if (error instanceof CodedError && PASSING.has(error.code)) return undefined;
+      if (error instanceof CodedError && TRANSIENT_CODES.has(error.code)) return undefined;
       throw error;
     });
-    if (own !== undefined) looksLeft -= 1;
-    if (looksLeft === 0 || moreExecutors(own?.executors ?? []).length > 0) return;
+    if (own !== undefined) pollsLeft -= 1;
+    if (pollsLeft === 0 || extraExecutors(own?.executors ?? []).length > 0) return;
     await pauseFor(pauseMs);
   }
 }

@@ -1,5 +1,5 @@
 /** Shutdown signals: the first drains the node and stops it gracefully, the second exits immediately. */
-import { endWithCode } from '../../base/system-native-work.ts';
+import { exitWithCode } from '../../base/system-native-work.ts';
 import type { Log } from '../../base/telemetry.ts';
 import { formatDuration } from '../../jobs/duration.ts';
 import type { RunningNode } from '../../node/node.ts';
@@ -7,12 +7,12 @@ import type { RunningNode } from '../../node/node.ts';
 /** Time allowed for shutdown beyond the drain timeout and the jobs' grace period. */
 const STOP_MS = 10_000;
 /** Signals this close together count as one: npm forwards the Ctrl-C that the terminal has already delivered. */
-const SAME_MS = 300;
+const DUPLICATE_SIGNAL_MS = 300;
 
 export class StopSignals {
   readonly #drainMs: number;
   readonly #log: Log;
-  #overdue: NodeJS.Timeout | null = null;
+  #deadline: NodeJS.Timeout | null = null;
   /** SIGTERM may be a service restart; SIGINT (Ctrl-C) means stop everything. */
   #isRestart = false;
   /** Resolves on the first signal, even if it arrives during start-up. */
@@ -22,17 +22,17 @@ export class StopSignals {
     this.#drainMs = drainMs;
     this.#log = log;
     this.asked = new Promise((resolve) => {
-      let heardMs: number | null = null;
+      let firstSignalMs: number | null = null;
       const onSignal = (signal: NodeJS.Signals) => {
         const nowMs = performance.now();
-        if (heardMs !== null) return nowMs - heardMs < SAME_MS ? undefined : endWithCode(1);
-        heardMs = nowMs;
+        if (firstSignalMs !== null) return nowMs - firstSignalMs < DUPLICATE_SIGNAL_MS ? undefined : exitWithCode(1);
+        firstSignalMs = nowMs;
         this.#isRestart = signal === 'SIGTERM';
         const longest = formatDuration(drainMs);
         log.info(
           `${signal}: shutting down; waiting up to ${longest} for running jobs; a second signal stops immediately`,
         );
-        this.#endWithin(drainMs + STOP_MS);
+        this.#exitWithin(drainMs + STOP_MS);
         resolve();
       };
       process.on('SIGINT', onSignal);
@@ -45,15 +45,15 @@ export class StopSignals {
     const onEnding = (graceMs: number): void => {
       const [drained, grace] = [formatDuration(this.#drainMs), formatDuration(graceMs)];
       this.#log.warn(`jobs are still running after ${drained}: sending TERM, then KILL after at most ${grace}`);
-      this.#endWithin(graceMs + STOP_MS);
+      this.#exitWithin(graceMs + STOP_MS);
     };
     const isDrained = await node.drain(this.#drainMs, onEnding, this.#isRestart);
     if (!isDrained) this.#log.warn('some results are undelivered: they will be sent when this node restarts');
   }
 
-  #endWithin(limitMs: number): void {
-    if (this.#overdue !== null) clearTimeout(this.#overdue);
-    this.#overdue = setTimeout(() => endWithCode(1), limitMs);
-    this.#overdue.unref();
+  #exitWithin(limitMs: number): void {
+    if (this.#deadline !== null) clearTimeout(this.#deadline);
+    this.#deadline = setTimeout(() => exitWithCode(1), limitMs);
+    this.#deadline.unref();
   }
 }

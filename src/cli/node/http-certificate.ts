@@ -3,26 +3,26 @@
  * invalid, the old certificate stays in use.
  */
 import { X509Certificate } from 'node:crypto';
-import type { CertificatePair, DoorCertificate } from '../../api/doors/fastify-https.ts';
+import type { CertificatePair, ServerCertificate } from '../../api/doors/fastify-https.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
 import type { Clock } from '../../base/time.ts';
 import { settingsError } from '../settings/read-settings.ts';
-import { type CertificateSettings, readCertificate, SecretFiles } from './secrets.ts';
+import { type CertificateSettings, readCertificate, SecretFileReader } from './secrets.ts';
 
-const LOOK_MS = 10_000;
+const POLL_MS = 10_000;
 const DAY_MS = 86_400_000;
 /** Warn this long before expiry, or at a fifth of the certificate's lifetime if that is shorter. */
 const WARN_MS = 14 * DAY_MS;
 const WARN_SHARE = 1 / 5;
 
-export class HttpCertificate implements DoorCertificate {
+export class HttpCertificate implements ServerCertificate {
   readonly #settings: CertificateSettings;
   readonly #log: Log;
   readonly #clock: Clock;
-  readonly #doors: ((pair: CertificatePair) => void)[] = [];
+  readonly #listeners: ((pair: CertificatePair) => void)[] = [];
   #pair: CertificatePair;
-  #faults = '';
-  #hasToldFaults = false;
+  #lastError = '';
+  #hasLoggedError = false;
   #warnedMs = Number.NEGATIVE_INFINITY;
 
   constructor(settings: CertificateSettings, pair: CertificatePair, { log, clock }: { log: Log; clock: Clock }) {
@@ -37,46 +37,46 @@ export class HttpCertificate implements DoorCertificate {
   }
 
   onRenewed(use: (pair: CertificatePair) => void): void {
-    this.#doors.push(use);
+    this.#listeners.push(use);
   }
 
   /** Polls for as long as the node runs. */
   watch(metrics: Metrics): void {
-    this.#tellAge(metrics);
+    this.#reportExpiry(metrics);
     this.#clock.after(
-      LOOK_MS,
+      POLL_MS,
       () => {
         void this.reload().then(() => this.watch(metrics));
       },
-      LOOK_MS / 10,
+      POLL_MS / 10,
     );
   }
 
   async reload(): Promise<void> {
-    const files = new SecretFiles();
+    const files = new SecretFileReader();
     const pair = await readCertificate(files, this.#settings);
     if (pair === undefined) {
-      this.#tellFaults(settingsError(files.faults).message);
+      this.#logError(settingsError(files.faults).message);
       return;
     }
-    this.#faults = '';
+    this.#lastError = '';
     if (pair.cert === this.#pair.cert && pair.key === this.#pair.key) return;
     this.#pair = pair;
     this.#warnedMs = Number.NEGATIVE_INFINITY;
-    for (const use of this.#doors) use(pair);
+    for (const use of this.#listeners) use(pair);
     const { validTo } = new X509Certificate(pair.cert);
     this.#log.info('HTTPS has a new certificate', { until: new Date(validTo).toISOString() });
   }
 
   /** Logs an error once, and only if two polls in a row see it: a renewal writes the two files one at a time. */
-  #tellFaults(faults: string): void {
-    const isNew = faults !== this.#faults;
-    this.#faults = faults;
-    if (!isNew && !this.#hasToldFaults) this.#log.error(`HTTPS keeps its old certificate: ${faults}`);
-    this.#hasToldFaults = !isNew;
+  #logError(faults: string): void {
+    const isNew = faults !== this.#lastError;
+    this.#lastError = faults;
+    if (!isNew && !this.#hasLoggedError) this.#log.error(`HTTPS keeps its old certificate: ${faults}`);
+    this.#hasLoggedError = !isNew;
   }
 
-  #tellAge(metrics: Metrics): void {
+  #reportExpiry(metrics: Metrics): void {
     const { validFrom, validTo } = new X509Certificate(this.#pair.cert);
     const [fromMs, untilMs, nowMs] = [Date.parse(validFrom), Date.parse(validTo), this.#clock.now()];
     const leftMs = untilMs - nowMs;

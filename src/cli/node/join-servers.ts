@@ -9,58 +9,58 @@ import { once } from 'node:events';
 import { hostname } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isLoopbackHost } from '../../api/doors/http-guard.ts';
-import type { Meeting } from '../../cluster/formation-rules.ts';
-import { dialNats, whyUnreached } from '../../cluster/nats-dial.ts';
-import type { NatsDoor } from '../../cluster/nats-door.ts';
+import type { JoinProbe } from '../../cluster/formation-rules.ts';
+import { describeDialError, dialNats } from '../../cluster/nats-dial.ts';
+import type { NatsEndpoint } from '../../cluster/nats-door.ts';
 import type { NodeSettings } from '../settings/table.ts';
-import { ownerOf, partsOf } from './peer-nats-config.ts';
+import { ownerOf, splitHostPort } from './peer-nats-config.ts';
 
-const AGAIN_MS = 1_000;
+const RETRY_MS = 1_000;
 const LOOKUP_MS = 2_000;
 
 export class JoinedServers {
   readonly #settings: Pick<NodeSettings, 'join' | 'nodeName' | 'cluster'>;
-  readonly #door: NatsDoor;
-  readonly #ending = new AbortController();
+  readonly #endpoint: NatsEndpoint;
+  readonly #abort = new AbortController();
   /** Keyed by address. */
   readonly #names = new Map<string, string>();
-  readonly #troubles = new Map<string, string>();
+  readonly #errors = new Map<string, string>();
 
-  constructor(settings: Pick<NodeSettings, 'join' | 'nodeName' | 'cluster'>, door: NatsDoor) {
+  constructor(settings: Pick<NodeSettings, 'join' | 'nodeName' | 'cluster'>, door: NatsEndpoint) {
     this.#settings = settings;
-    this.#door = door;
-    for (const address of settings.join) void this.#ask(address);
+    this.#endpoint = door;
+    for (const address of settings.join) void this.#poll(address);
   }
 
-  readonly meeting = (): Meeting => {
-    const trouble = [...this.#troubles].map(([address, why]) => `${address}: ${why}`).join('; ');
+  readonly meeting = (): JoinProbe => {
+    const trouble = [...this.#errors].map(([address, why]) => `${address}: ${why}`).join('; ');
     return { addresses: this.#settings.join, names: new Set(this.#names.values()), trouble };
   };
 
   close(): void {
-    this.#ending.abort();
+    this.#abort.abort();
   }
 
-  async #ask(address: string): Promise<void> {
-    const { signal } = this.#ending;
+  async #poll(address: string): Promise<void> {
+    const { signal } = this.#abort;
     while (!signal.aborted && !this.#names.has(address)) {
-      await this.#greet(address).catch((error: unknown) => this.#troubles.set(address, whyUnreached(error)));
-      await pause(AGAIN_MS, undefined, { ref: false });
+      await this.#identify(address).catch((error: unknown) => this.#errors.set(address, describeDialError(error)));
+      await pause(RETRY_MS, undefined, { ref: false });
     }
   }
 
-  async #greet(address: string): Promise<void> {
+  async #identify(address: string): Promise<void> {
     const { nodeName, cluster } = this.#settings;
-    const onFailed = (_server: string, error: unknown) => void this.#troubles.set(address, whyUnreached(error));
-    const door = { ...this.#door, servers: [address] };
-    const client = await dialNats(door, `${nodeName}/join`, this.#ending.signal, undefined, onFailed);
+    const onFailed = (_server: string, error: unknown) => void this.#errors.set(address, describeDialError(error));
+    const door = { ...this.#endpoint, servers: [address] };
+    const client = await dialNats(door, `${nodeName}/join`, this.#abort.signal, undefined, onFailed);
     const { server_name: name = '', cluster: theirs = cluster } = client.info ?? {};
     await client.close();
     if (theirs !== cluster) {
-      this.#troubles.set(address, `it belongs to cluster ${theirs}, and this server to ${cluster}`);
+      this.#errors.set(address, `it belongs to cluster ${theirs}, and this server to ${cluster}`);
       return;
     }
-    this.#troubles.delete(address);
+    this.#errors.delete(address);
     this.#names.set(address, ownerOf(name));
   }
 }
@@ -70,7 +70,7 @@ export class JoinedServers {
  * server joins itself, so it uses the name given there.
  */
 export async function ownHost({ join }: Pick<NodeSettings, 'join'>): Promise<string> {
-  const hosts = join.map((address) => partsOf(address)[0]);
+  const hosts = join.map((address) => splitHostPort(address)[0]);
   for (const host of hosts) {
     const own = await addressTowards(host).catch(() => undefined);
     if (own !== undefined && !isLoopbackHost(own)) return own;

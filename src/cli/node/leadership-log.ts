@@ -4,13 +4,13 @@ import { whyNoLeader } from '../../api/backend/disk-facts.ts';
 import type { Log } from '../../base/telemetry.ts';
 
 /** Longer than any successful election. */
-const FIRST_MS = 5_000;
-const AGAIN_MS = 60_000;
+const FIRST_WARNING_MS = 5_000;
+const REPEAT_WARNING_MS = 60_000;
 
 export class LeadershipLog {
   readonly #log: Log;
   /** The last logged leader and term. */
-  #told = '';
+  #lastLogged = '';
   /** When the leader was lost, and when to warn next. */
   #gap: { readonly sinceMs: number; warnAtMs: number } | null = null;
 
@@ -20,19 +20,19 @@ export class LeadershipLog {
 
   /** `nowMs` is monotonic. */
   observe({ leader, term, checks }: Pick<HealthView, 'leader' | 'term' | 'checks'>, nowMs: number): void {
-    if (leader === null) return this.#miss(checks, nowMs);
+    if (leader === null) return this.#onNoLeader(checks, nowMs);
     this.#gap = null;
     const leads = `${leader.node} ${term}`;
     // In a new cluster, names become known slightly later than IDs.
-    if (leads === this.#told || leader.name === leader.node) return;
-    this.#told = leads;
+    if (leads === this.#lastLogged || leader.name === leader.node) return;
+    this.#lastLogged = leads;
     this.#log.info(`${leader.name} leads`, { term });
   }
 
-  #miss(checks: HealthView['checks'], nowMs: number): void {
-    this.#gap ??= { sinceMs: nowMs, warnAtMs: nowMs + FIRST_MS };
+  #onNoLeader(checks: HealthView['checks'], nowMs: number): void {
+    this.#gap ??= { sinceMs: nowMs, warnAtMs: nowMs + FIRST_WARNING_MS };
     if (nowMs < this.#gap.warnAtMs) return;
-    this.#gap.warnAtMs = nowMs + AGAIN_MS;
+    this.#gap.warnAtMs = nowMs + REPEAT_WARNING_MS;
     const seconds = Math.round((nowMs - this.#gap.sinceMs) / 1_000);
     const reason = whyNoLeader(checks)?.replace(/^no leader is known: /, '') ?? 'none is heard';
     this.#log.warn(`this server knows no leader: ${reason}`, { seconds });

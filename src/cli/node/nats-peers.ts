@@ -6,7 +6,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { isLoopbackHost } from '../../api/doors/http-guard.ts';
-import type { NatsDoor } from '../../cluster/nats-door.ts';
+import type { NatsEndpoint } from '../../cluster/nats-door.ts';
 import type { Peer } from '../../cluster/presence-peers.ts';
 import { isPeerAddress } from '../../cluster/presence-word.ts';
 import type { NodeSettings } from '../settings/table.ts';
@@ -15,33 +15,33 @@ const FILE = 'nats-peers.json';
 
 export class NatsPeers {
   readonly #file: string;
-  readonly #given: readonly string[];
+  readonly #configured: readonly string[];
   /** Keyed by the server's node ID. */
-  #heard: Readonly<Record<string, string>>;
+  #announced: Readonly<Record<string, string>>;
   #stored: string;
 
   constructor(dataDir: string, given: readonly string[]) {
     const directory = resolve(dataDir);
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     this.#file = join(directory, FILE);
-    this.#given = given;
-    this.#heard = read(this.#file);
-    this.#stored = JSON.stringify(this.#heard);
+    this.#configured = given;
+    this.#announced = read(this.#file);
+    this.#stored = JSON.stringify(this.#announced);
   }
 
   /** Each peer's `host:port`, announced addresses first. */
   get addresses(): readonly string[] {
-    return [...new Set([...Object.values(this.#heard), ...this.#given])];
+    return [...new Set([...Object.values(this.#announced), ...this.#configured])];
   }
 
   /** Records announced addresses, and forgets nodes that are not in `servers` (the current voters and learners). */
-  update(fellows: readonly Peer[], servers: readonly string[]): void {
-    const known = { ...this.#heard };
-    for (const { nodeId, here } of fellows) if (here.natsPeer !== undefined) known[nodeId] = here.natsPeer;
-    const heard = Object.fromEntries(Object.entries(known).filter(([nodeId]) => servers.includes(nodeId)));
-    const text = JSON.stringify(heard);
+  update(peerServers: readonly Peer[], servers: readonly string[]): void {
+    const known = { ...this.#announced };
+    for (const { nodeId, here } of peerServers) if (here.natsPeer !== undefined) known[nodeId] = here.natsPeer;
+    const announced = Object.fromEntries(Object.entries(known).filter(([nodeId]) => servers.includes(nodeId)));
+    const text = JSON.stringify(announced);
     if (servers.length === 0 || text === this.#stored) return;
-    this.#heard = heard;
+    this.#announced = announced;
     try {
       writeFileSync(this.#file, text);
       this.#stored = text;
@@ -57,7 +57,7 @@ export function openPeers({ dataDir, natsPeers }: Pick<NodeSettings, 'dataDir' |
 }
 
 /** A server prefers its local `nats-server`, so that a broken remote link does not cost it the leadership. */
-export function doorThrough(door: NatsDoor, peers: NatsPeers | null, ownPort?: number): NatsDoor {
+export function withPeerAddresses(door: NatsEndpoint, peers: NatsPeers | null, ownPort?: number): NatsEndpoint {
   if (peers === null) return door;
   const own = ownPort === undefined ? [] : [`127.0.0.1:${ownPort}`];
   return { ...door, servers: [...new Set([...own, ...peers.addresses])] };
@@ -75,9 +75,9 @@ function read(file: string): Readonly<Record<string, string>> {
   try {
     const known: unknown = JSON.parse(readFileSync(file, 'utf8'));
     const entries: readonly (readonly [string, unknown])[] = Object.entries(known ?? {});
-    const heard: Record<string, string> = {};
-    for (const [node, address] of entries) if (isPeerAddress(address)) heard[node] = address;
-    return heard;
+    const announced: Record<string, string> = {};
+    for (const [node, address] of entries) if (isPeerAddress(address)) announced[node] = address;
+    return announced;
   } catch {
     return {};
   }

@@ -2,13 +2,13 @@
 import { isatty } from 'node:tty';
 import { Command } from 'commander';
 import { CodedError } from '../../base/errors.ts';
-import { endWithCode } from '../../base/system-native-work.ts';
+import { exitWithCode } from '../../base/system-native-work.ts';
 import { NODE_EXIT_CODES } from '../exit-codes.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
 import type { NodeCommand } from '../settings/row.ts';
 import type { NodeSettings } from '../settings/table.ts';
 import type { ClusterNode } from './cluster-node.ts';
-import { keepEarlySignal, type Loaded } from './renewal.ts';
+import { deferEarlySighup, type LoadedConfig } from './renewal.ts';
 import { addSettingOptions, loadSettings, type NodeOptions } from './setting-options.ts';
 import { describeSearch, describeUp } from './start-lines.ts';
 
@@ -26,7 +26,7 @@ export function devCommand(version: string): Command {
       const node = await startDevNode(loaded, version, load, async (ask) => {
         if (hasSample) await putSampleJob(ask, loaded.secrets.apiToken);
       });
-      showStart(describeStart(loaded.settings, node, hasSample, ownCommand()));
+      printBanner(describeStart(loaded.settings, node, hasSample, ownCommand()));
       await node.ended;
     },
   ).option('--sample', 'create a sample job that runs every second');
@@ -42,9 +42,9 @@ export function serverCommand(version: string): Command {
       const { startServerNode } = await import('./server-node.ts');
       const { settings } = loaded;
       const onFresh = (directory: string) => {
-        if (settings.join.length > 0) showStart(describeSearch(settings, version, directory));
+        if (settings.join.length > 0) printBanner(describeSearch(settings, version, directory));
       };
-      await untilEnded('server', settings, version, startServerNode(loaded, version, load, onFresh));
+      await runUntilStopped('server', settings, version, startServerNode(loaded, version, load, onFresh));
     },
   );
 }
@@ -56,7 +56,7 @@ export function agentCommand(version: string): Command {
     '$ carillon agent --join s1 --cluster-key-file carillon.key --tag my_role=web',
     async (loaded, load) => {
       const { startAgentNode } = await import('./agent-node.ts');
-      await untilEnded('agent', loaded.settings, version, startAgentNode(loaded, version, load));
+      await runUntilStopped('agent', loaded.settings, version, startAgentNode(loaded, version, load));
     },
   );
 }
@@ -66,8 +66,8 @@ function nodeCommand(
   description: string,
   example: string,
   start: (
-    loaded: Loaded<ServerSettings>,
-    load: () => Promise<Loaded<ServerSettings>>,
+    loaded: LoadedConfig<ServerSettings>,
+    load: () => Promise<LoadedConfig<ServerSettings>>,
     options: NodeOptions,
   ) => Promise<void>,
 ): Command {
@@ -77,18 +77,18 @@ function nodeCommand(
   return addSettingOptions(command, kind)
     .addHelpText('after', `\nExample:\n  ${example}`)
     .action(async (options: NodeOptions) => {
-      keepEarlySignal();
+      deferEarlySighup();
       try {
         const load = () => loadSettings<ServerSettings>(kind, options);
         const loaded = await load();
-        tellThreads(loaded.settings);
+        exportLogSettings(loaded.settings);
         if (kind !== 'agent' && loaded.settings.threads > 1)
           (await import('../../node/consensus-worker.ts')).startWorkerEarly();
         await start(loaded, load, options);
       } catch (error) {
         if (!(error instanceof CodedError)) throw error;
-        await tellWhy(kind, error);
-        endWithCode(NODE_EXIT_CODES[error.code] ?? 1);
+        await reportStartFailure(kind, error);
+        exitWithCode(NODE_EXIT_CODES[error.code] ?? 1);
       }
     });
 }
@@ -97,7 +97,7 @@ function nodeCommand(
  * Reports a start-up failure: as plain text on a terminal, for `dev` and for invalid settings, otherwise as a
  * structured log line.
  */
-async function tellWhy(kind: NodeCommand, { code, message }: CodedError): Promise<void> {
+async function reportStartFailure(kind: NodeCommand, { code, message }: CodedError): Promise<void> {
   if (kind === 'dev' || code === 'settings' || isatty(STDERR))
     return void process.stderr.write(`carillon ${kind}: ${message}\n`);
   const { createPinoLog } = await import('../../base/pino-log.ts');
@@ -108,12 +108,12 @@ async function tellWhy(kind: NodeCommand, { code, message }: CodedError): Promis
 const STDERR = 2;
 
 /** Other threads configure their loggers from these variables. */
-function tellThreads({ logLevel, nodeName }: Pick<NodeSettings, 'logLevel' | 'nodeName'>): void {
+function exportLogSettings({ logLevel, nodeName }: Pick<NodeSettings, 'logLevel' | 'nodeName'>): void {
   process.env['CARILLON_LOG_LEVEL'] = logLevel;
   process.env['CARILLON_NODE_NAME'] = nodeName;
 }
 
-async function untilEnded(
+async function runUntilStopped(
   kind: 'server' | 'agent',
   settings: NodeSettings,
   version: string,
@@ -121,12 +121,12 @@ async function untilEnded(
 ): Promise<void> {
   const node = await starting;
   if (node === null) return;
-  showStart(describeUp(kind, settings, version, node));
+  printBanner(describeUp(kind, settings, version, node));
   await node.ended;
 }
 
 /** Prints a start-up banner, ignoring write errors such as a full disk or a closed pipe. */
-export function showStart(text: string): void {
+export function printBanner(text: string): void {
   // An unhandled asynchronous write error would crash the node.
   process.stdout.on('error', () => {});
   process.stdout.write(text);

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Log } from '../../base/telemetry.ts';
 import { createClientExecutor } from '../../executors/clients/client-executor.ts';
-import { LIFE, OWNER } from '../../executors/clients/container-labels.ts';
+import { BOOT_VARIABLE, OWNER_VARIABLE } from '../../executors/clients/container-labels.ts';
 import { containerRemoval } from '../../executors/clients/container-removal.ts';
 import { RemoteWorkExecutor, removeByClient } from '../../executors/clients/remote-work-executor.ts';
 import { findEngine } from '../../executors/clients/system-container-engine.ts';
@@ -14,7 +14,7 @@ import { FunctionExecutor } from '../../executors/functions/function-executor.ts
 import { setNiceness } from '../../executors/hosts/system-host-channel.ts';
 import { HttpExecutor } from '../../executors/http/http-executor.ts';
 import type { Program } from '../../executors/programs/program-work.ts';
-import { isThere, readPrograms } from '../../executors/programs/system-programs.ts';
+import { isProgramInstalled, readPrograms } from '../../executors/programs/system-programs.ts';
 import { ShellExecutor } from '../../executors/shell/shell-executor.ts';
 import type { ExecutorKind } from '../../jobs/options/executor-kind.ts';
 import { EXECUTORS, kindOf } from '../../jobs/options/executor-kinds.ts';
@@ -45,9 +45,14 @@ type ExecutorSettings = Pick<
 /** Higher priority than any job, so that heartbeats and timers never wait for a CPU behind user work. */
 const NODE_NICENESS = -10;
 /** How long executor availability is cached. */
-const LOOK_MS = 5_000;
+const CACHE_MS = 5_000;
 
-export function makeExecutors(settings: ExecutorSettings, version: string, log: Log, directory: string): NodeExecutors {
+export function createExecutors(
+  settings: ExecutorSettings,
+  version: string,
+  log: Log,
+  directory: string,
+): NodeExecutors {
   setNiceness(NODE_NICENESS);
   const common = { environment: process.env, inheritEnvironment: settings.inheritEnv, niceness: settings.jobNice, log };
   const { dataDir, surviveRestarts, restartMs } = settings;
@@ -65,7 +70,10 @@ export function makeExecutors(settings: ExecutorSettings, version: string, log: 
     ['http', new HttpExecutor({ userAgent: `carillon/${version}` })],
     ['function', new FunctionExecutor({ directory: settings.functionsDir, ...common })],
   ]);
-  const owner = { [OWNER]: `${settings.cluster}/${settings.nodeName} ${resolve(directory)}`, [LIFE]: randomUUID() };
+  const owner = {
+    [OWNER_VARIABLE]: `${settings.cluster}/${settings.nodeName} ${resolve(directory)}`,
+    [BOOT_VARIABLE]: randomUUID(),
+  };
   const environment = { ...process.env, ...owner };
   const clients = createClientExecutor({ ...common, environment });
   const containers = new RemoteWorkExecutor({ clients, ...containerRemoval(environment) });
@@ -80,15 +88,13 @@ export function makeExecutors(settings: ExecutorSettings, version: string, log: 
   ]);
   return {
     executors,
-    executorsHere: lookingAgain(() =>
-      [...executors.keys()].filter((name) => canWork(name, programs.get(name), settings)),
-    ),
+    executorsHere: cached(() => [...executors.keys()].filter((name) => canWork(name, programs.get(name), settings))),
     programs: new Map([...programs].map(([name, { kind }]) => [name, kind])),
   };
 }
 
 function canWork(name: string, program: Program | undefined, { functionsDir }: ExecutorSettings): boolean {
-  if (program !== undefined) return isThere(program);
+  if (program !== undefined) return isProgramInstalled(program);
   if (name === 'function') return functionsDir !== '';
   const { needs = [], sameAs = name } = kindOf(name) ?? {};
   if (sameAs === 'container') return findEngine(process.env) !== undefined;
@@ -97,11 +103,11 @@ function canWork(name: string, program: Program | undefined, { functionsDir }: E
 }
 
 /** Caches a result, because every heartbeat may request it. */
-function lookingAgain<Found>(look: () => Found): () => Found {
+function cached<Found>(compute: () => Found): () => Found {
   let known: { readonly found: Found; readonly atMs: number } | null = null;
   return () => {
     const atMs = performance.now();
-    if (known === null || atMs - known.atMs > LOOK_MS) known = { found: look(), atMs };
+    if (known === null || atMs - known.atMs > CACHE_MS) known = { found: compute(), atMs };
     return known.found;
   };
 }

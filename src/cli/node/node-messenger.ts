@@ -2,17 +2,17 @@
 import type { NatsConnection } from 'nats';
 import { SystemClock } from '../../base/system-clock.ts';
 import type { Log } from '../../base/telemetry.ts';
-import type { NatsDoor } from '../../cluster/nats-door.ts';
+import type { NatsEndpoint } from '../../cluster/nats-door.ts';
 import type { Zones } from '../../jobs/zone.ts';
-import type { Messenger, MessengerTools } from '../../messages/message.ts';
-import { MessageSender, type Post } from '../../messages/messenger.ts';
-import { Processing } from '../../messages/processing.ts';
+import type { Notifier, NotifierTools } from '../../messages/message.ts';
+import { type NotificationConfig, NotificationSender } from '../../messages/messenger.ts';
+import { OutputProcessing } from '../../messages/processing.ts';
 import { sendMail } from '../../messages/system-mail.ts';
 import { sendPost } from '../../messages/system-post.ts';
-import type { Renewal } from './renewal.ts';
+import type { ConfigReloader } from './renewal.ts';
 
 export interface NodeMessengerOptions {
-  readonly renewal: Renewal;
+  readonly renewal: ConfigReloader;
   readonly nodeName: string;
   readonly cluster: string;
   /** The advertised HTTP address, used in links unless `public-url` is set. */
@@ -20,25 +20,28 @@ export interface NodeMessengerOptions {
   readonly zones: Zones;
   readonly log: Log;
   /** Resolves to null if the server has no NATS. */
-  readonly findNats: () => Promise<NatsDoor | null>;
+  readonly findNats: () => Promise<NatsEndpoint | null>;
 }
 
 export function startMessenger({ renewal, nodeName, cluster, address, zones, log, findNats }: NodeMessengerOptions): {
-  readonly sender: MessageSender;
-  readonly messenger: (tools: MessengerTools) => Messenger;
+  readonly sender: NotificationSender;
+  readonly messenger: (tools: NotifierTools) => Notifier;
   readonly close: () => Promise<void>;
 } {
   const events = eventPublisher(findNats, nodeName);
   const scheme = renewal.certificate === null ? 'http' : 'https';
-  const linked = (post: Post): Post => ({ ...post, publicUrl: post.publicUrl || `${scheme}://${address}` });
+  const linked = (post: NotificationConfig): NotificationConfig => ({
+    ...post,
+    publicUrl: post.publicUrl || `${scheme}://${address}`,
+  });
   const common = { nodeName, zones, clock: new SystemClock({ unref: true }) };
   const tools = { post: sendPost, publish: events.publish, cluster };
-  const sender = new MessageSender(linked(renewal.post), { ...common, tools, sendMail });
+  const sender = new NotificationSender(linked(renewal.post), { ...common, tools, sendMail });
   renewal.onPost((post) => sender.renew(linked(post)));
   return {
     sender,
     messenger({ outputOf }) {
-      const processing = new Processing({
+      const processing = new OutputProcessing({
         ...common,
         sender,
         outputOf,
@@ -47,7 +50,7 @@ export function startMessenger({ renewal, nodeName, cluster, address, zones, log
         post: sendPost,
       });
       return {
-        onSubscriptions: (tell) => sender.onSubscriptions(tell),
+        onSubscriptions: (listener) => sender.onSubscriptions(listener),
         send: (message, only) => sender.send(message, only),
         process: (output, only) => processing.process(output, only),
       };
@@ -63,12 +66,12 @@ interface EventPublisher {
   close(): Promise<void>;
 }
 
-function eventPublisher(findDoor: () => Promise<NatsDoor | null>, name: string): EventPublisher {
+function eventPublisher(findEndpoint: () => Promise<NatsEndpoint | null>, name: string): EventPublisher {
   const closing = new AbortController();
   let connecting: Promise<NatsConnection> | null = null;
   let connected: NatsConnection | null = null;
   const connect = async (): Promise<NatsConnection> => {
-    const door = await findDoor();
+    const door = await findEndpoint();
     if (door === null) throw new Error('this server has no NATS connection');
     const { dialNats } = await import('../../cluster/nats-dial.ts');
     const connection = await dialNats(door, `${name}/events`, closing.signal);

@@ -8,7 +8,7 @@ import type { ServerBackend } from '../../api/backend/server-backend.ts';
 import type { SecretKey } from '../../api/call.ts';
 import { CodedError, messageOf, stackOf } from '../../base/errors.ts';
 import { SystemClock } from '../../base/system-clock.ts';
-import { endWithCode } from '../../base/system-native-work.ts';
+import { exitWithCode } from '../../base/system-native-work.ts';
 import type { Log } from '../../base/telemetry.ts';
 import type { Timer } from '../../base/time.ts';
 import { SecretBox } from '../../cluster/secret-box.ts';
@@ -29,7 +29,7 @@ export function stopProcessWith(log: Log): StopProcess {
     // Only bugs need a stack trace; for other errors the message is enough.
     const stack = code === 'internal' && error instanceof Error ? { stack: stackOf(error) } : {};
     log.error(`${actor} failed, the node stops: ${messageOf(error)}`, { code, ...stack });
-    endWithCode(NODE_EXIT_CODES[code] ?? 1);
+    exitWithCode(NODE_EXIT_CODES[code] ?? 1);
   };
 }
 
@@ -64,7 +64,7 @@ export function nodeConfig(settings: Omit<ServerSettings, 'http'>, version: stri
 }
 
 /** An HTTP address reserved before the node starts listening. */
-export interface TakenAddress extends HttpAddress {
+export interface ReservedAddress extends HttpAddress {
   /** Call immediately before listening on the address. */
   release(): void;
 }
@@ -73,7 +73,7 @@ export interface TakenAddress extends HttpAddress {
  * Checks the port first, so that a start that fails on it has not already formed a cluster. For port 0, reserves a free
  * port, because a node advertises its address before it listens.
  */
-export function takeAddress({ host, port }: HttpAddress): Promise<TakenAddress> {
+export function reserveAddress({ host, port }: HttpAddress): Promise<ReservedAddress> {
   return new Promise((resolve, reject) => {
     const server = createServer((socket) => socket.destroy());
     server.once('error', (error: NodeJS.ErrnoException) => {
@@ -131,7 +131,7 @@ export function keepFactsFresh(backend: ServerBackend, onStopProcess: StopProces
 }
 
 /** Returns the key that encrypts job secrets, or undefined if the node has no cluster key. */
-export function clusterSecrets({ clusterKey, otherClusterKey }: Secrets): SecretKey | undefined {
+export function clusterSecretKey({ clusterKey, otherClusterKey }: Secrets): SecretKey | undefined {
   if (clusterKey.length === 0) return undefined;
   return {
     box: new SecretBox([clusterKey, ...(otherClusterKey === undefined ? [] : [otherClusterKey])]),
@@ -142,7 +142,7 @@ export function clusterSecrets({ clusterKey, otherClusterKey }: Secrets): Secret
 const SECRETS_KEY_FILE = 'secrets.key';
 
 /** `dev` has no cluster key, so it generates a key and stores it next to the encrypted data, with a warning. */
-export async function ownSecrets(disk: Disk): Promise<SecretKey> {
+export async function devSecretKey(disk: Disk): Promise<SecretKey> {
   const found = await disk.readFile(SECRETS_KEY_FILE);
   const key = found ?? randomBytes(32);
   if (found === undefined) await disk.replaceFile(SECRETS_KEY_FILE, key);

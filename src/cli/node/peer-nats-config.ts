@@ -3,13 +3,13 @@
  * key. During key rotation, a node connects with its own key and accepts both.
  */
 import { isLoopbackHost } from '../../api/doors/http-guard.ts';
-import type { NatsDoor } from '../../cluster/nats-door.ts';
+import type { NatsEndpoint } from '../../cluster/nats-door.ts';
 import type { Channel } from '../../cluster/transport.ts';
 import { account, publisherLogin } from '../nats-logins.ts';
 import type { NodeSettings } from '../settings/table.ts';
 
 /** Offset of the route port from the client port, as 6222 is from 4222. */
-const ROUTE_PORTS = 2_000;
+const ROUTE_PORT_OFFSET = 2_000;
 
 export interface ClusterKeys {
   readonly clusterKey: Uint8Array;
@@ -22,7 +22,7 @@ export type PeerSettings = Pick<
 >;
 
 /** Returns the addresses and credentials with which a node connects. */
-export function peerDoor(peers: readonly string[], clusterKey: Uint8Array): NatsDoor {
+export function peerEndpoint(peers: readonly string[], clusterKey: Uint8Array): NatsEndpoint {
   return { servers: peers, ...account('node', clusterKey) };
 }
 
@@ -32,7 +32,7 @@ export function natsConfig(
   { clusterKey, otherClusterKey }: ClusterKeys,
   apiToken: string | null,
   port: number,
-  life: string,
+  instanceId: string,
 ): string {
   const { natsPeers, natsPublishers, nodeName, cluster, natsTlsCa, natsTlsCert, natsTlsKey } = settings;
   const clusterKeys = otherClusterKey === undefined ? [clusterKey] : [clusterKey, otherClusterKey];
@@ -40,14 +40,14 @@ export function natsConfig(
   const routes = clusterKeys.flatMap((key) => {
     const { user, password } = account('route', key);
     return natsPeers.map((peer) => {
-      const [host, clientPort] = partsOf(peer);
-      return `nats://${user}:${password}@${host}:${clientPort + ROUTE_PORTS}`;
+      const [host, clientPort] = splitHostPort(peer);
+      return `nats://${user}:${password}@${host}:${clientPort + ROUTE_PORT_OFFSET}`;
     });
   });
   const files = { cert_file: natsTlsCert, key_file: natsTlsKey, ...(natsTlsCa === '' ? {} : { ca_file: natsTlsCa }) };
   const tls = natsTlsCert === '' ? {} : { tls: files };
-  const host = natsPeers.every((peer) => isLoopbackHost(partsOf(peer)[0])) ? '127.0.0.1' : '0.0.0.0';
-  const client = apiToken === null ? [] : [{ user: 'client', password: apiToken, permissions: CLIENT_MAY }];
+  const host = natsPeers.every((peer) => isLoopbackHost(splitHostPort(peer)[0])) ? '127.0.0.1' : '0.0.0.0';
+  const client = apiToken === null ? [] : [{ user: 'client', password: apiToken, permissions: CLIENT_PERMISSIONS }];
   const publishers = clusterKeys.flatMap((key) =>
     natsPublishers.map((name) => {
       const { inboxPrefix, ...login } = publisherLogin(name, key);
@@ -59,14 +59,14 @@ export function natsConfig(
   // NATS accepts JSON as configuration.
   return JSON.stringify({
     // NATS servers with the same name do not connect, which would hide a duplicate node name.
-    server_name: `${nodeName}.${life}`,
+    server_name: `${nodeName}.${instanceId}`,
     listen: `${host}:${port}`,
     // Detect dead machines quickly: NATS keeps routing requests to them until it does.
     ping_interval: '3s',
     ping_max: 2,
     ...tls,
     authorization: { users: [...clusterKeys.map((key) => account('node', key)), ...client, ...publishers] },
-    cluster: { name: cluster, listen: `${host}:${port + ROUTE_PORTS}`, authorization, routes, ...tls },
+    cluster: { name: cluster, listen: `${host}:${port + ROUTE_PORT_OFFSET}`, authorization, routes, ...tls },
   });
 }
 
@@ -88,12 +88,12 @@ const NATS_SUBJECTS = ['_INBOX.>', '_R_.>', '$SYS.>', '$JS.>'];
  * Clients call the API and publish on job subjects, but cannot pose as a node. `deny` takes precedence over `allow` in NATS, so
  * denying all of `carillon.>` would also deny the API.
  */
-const CLIENT_MAY = {
+const CLIENT_PERMISSIONS = {
   publish: { deny: [...NODE_SUBJECTS, 'carillon.*.events.>', ...NATS_SUBJECTS] },
   subscribe: ['_INBOX.>', 'carillon.*.events.>'],
 };
 
-export function partsOf(peer: string): readonly [host: string, port: number] {
+export function splitHostPort(peer: string): readonly [host: string, port: number] {
   const colon = peer.lastIndexOf(':');
   return [peer.slice(0, colon), Number(peer.slice(colon + 1))];
 }

@@ -16,19 +16,19 @@ import { pauseFor, SystemClock } from '../../base/system-clock.ts';
 import type { Log } from '../../base/telemetry.ts';
 import type { NodeSettings } from '../settings/table.ts';
 import type { NatsPeers } from './nats-peers.ts';
-import { type ClusterKeys, natsConfig, type PeerSettings, partsOf } from './peer-nats-config.ts';
+import { type ClusterKeys, natsConfig, type PeerSettings, splitHostPort } from './peer-nats-config.ts';
 import { findNatsServer, reloadNatsServer, startNatsServer } from './system-nats-server.ts';
 
 const RESTART_MS = 1_000;
-const LOOK_MS = 10_000;
-const FAULTS_PER_MINUTE = 6;
+const POLL_MS = 10_000;
+const ERRORS_PER_MINUTE = 6;
 /** How long to wait for the previous `nats-server` to release the port, which can take seconds under load. */
 const PORT_MS = 15_000;
-const PORT_AGAIN_MS = 200;
+const PORT_RETRY_MS = 200;
 const FILE = 'nats.conf';
-const LIFE = randomBytes(4).toString('hex');
+const INSTANCE_ID = randomBytes(4).toString('hex');
 
-interface PeerNatsOptions {
+interface ManagedNatsOptions {
   readonly peers: NatsPeers;
   readonly settings: PeerSettings & Pick<NodeSettings, 'dataDir' | 'join'>;
   readonly secrets: ClusterKeys;
@@ -41,7 +41,7 @@ interface PeerNatsOptions {
  * Starts the `nats-server` and returns its port. Restarts it if it exits, and reloads it when the peers, API token or
  * certificate change. Throws `settings` if it is not installed.
  */
-export async function startPeerNats(options: PeerNatsOptions): Promise<number> {
+export async function startManagedNats(options: ManagedNatsOptions): Promise<number> {
   const { settings, log } = options;
   const binary = findNatsServer();
   if (binary === undefined) {
@@ -52,13 +52,13 @@ export async function startPeerNats(options: PeerNatsOptions): Promise<number> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const file = join(directory, FILE);
   const port = await ownPort(settings);
-  let written = await readWanted(options, port);
+  let written = await readDesired(options, port);
   await writeFile(file, written.config, { mode: 0o600 });
   // Rejected clients retry every second.
-  const faults = rateLimited(log, new SystemClock(), FAULTS_PER_MINUTE);
+  const faults = rateLimited(log, new SystemClock(), ERRORS_PER_MINUTE);
   const start = () => {
     const started = startNatsServer(binary, ['--config', file]);
-    started.stderr?.setEncoding('utf8').on('data', (text: string) => tellFaults(text, faults));
+    started.stderr?.setEncoding('utf8').on('data', (text: string) => logErrors(text, faults));
     started.once('exit', (code) => {
       log.warn(`nats-server exited: restarting it in ${RESTART_MS / 1_000} s`, { code });
       setTimeout(() => {
@@ -68,8 +68,8 @@ export async function startPeerNats(options: PeerNatsOptions): Promise<number> {
     return started;
   };
   let child = start();
-  const follow = async (): Promise<void> => {
-    const wanted = await readWanted(options, port);
+  const reloadIfChanged = async (): Promise<void> => {
+    const wanted = await readDesired(options, port);
     if (wanted.config === written.config && wanted.certificate === written.certificate) return;
     await writeFile(file, wanted.config, { mode: 0o600 });
     written = wanted;
@@ -78,42 +78,45 @@ export async function startPeerNats(options: PeerNatsOptions): Promise<number> {
   };
   // Neither the child nor this timer keeps the process alive.
   const clock = new SystemClock({ unref: true });
-  const followLater = (): void => {
+  const scheduleReload = (): void => {
     const round = () =>
-      follow()
+      reloadIfChanged()
         .catch((error: unknown) => log.warn(`nats-server keeps its old configuration: ${messageOf(error)}`))
-        .finally(followLater);
-    clock.after(LOOK_MS, () => void round(), LOOK_MS / 10);
+        .finally(scheduleReload);
+    clock.after(POLL_MS, () => void round(), POLL_MS / 10);
   };
-  followLater();
+  scheduleReload();
   log.info('starting the local nats-server', { port, peers: options.peers.addresses.join(',') });
   return port;
 }
 
-interface Wanted {
+interface DesiredConfig {
   readonly config: string;
   /** The contents of the TLS files, to detect changes. */
   readonly certificate: string;
 }
 
-async function readWanted({ settings, peers, secrets, apiToken }: PeerNatsOptions, port: number): Promise<Wanted> {
+async function readDesired(
+  { settings, peers, secrets, apiToken }: ManagedNatsOptions,
+  port: number,
+): Promise<DesiredConfig> {
   const { natsTlsCa, natsTlsCert, natsTlsKey } = settings;
   const paths = [natsTlsCa, natsTlsCert, natsTlsKey].filter((path) => path !== '');
   const files = await Promise.all(paths.map((path) => readFile(path, 'latin1')));
   return {
-    config: natsConfig({ ...settings, natsPeers: peers.addresses }, secrets, apiToken?.() ?? null, port, LIFE),
+    config: natsConfig({ ...settings, natsPeers: peers.addresses }, secrets, apiToken?.() ?? null, port, INSTANCE_ID),
     certificate: files.join('\n'),
   };
 }
 
 /** Peers on one machine have different ports; this server takes the first free one. */
-async function ownPort({ natsPeers, join: joined }: PeerNatsOptions['settings']): Promise<number> {
-  const ports = [...new Set(natsPeers.map((peer) => partsOf(peer)[1]))];
+async function ownPort({ natsPeers, join: joined }: ManagedNatsOptions['settings']): Promise<number> {
+  const ports = [...new Set(natsPeers.map((peer) => splitHostPort(peer)[1]))];
   const isJoining = joined.length > 0;
   const endMs = performance.now() + (isJoining ? PORT_MS : 0);
   do {
     for (const port of ports) if ((ports.length === 1 && !isJoining) || (await isFree(port))) return port;
-    await pauseFor(PORT_AGAIN_MS);
+    await pauseFor(PORT_RETRY_MS);
   } while (performance.now() < endMs);
   const taken = ports.length === 1 ? `port ${ports[0]} is` : `all of the ports ${ports.join(', ')} are`;
   const why = `${taken} taken on this machine: does another server run here?`;
@@ -133,7 +136,7 @@ function isFree(port: number): Promise<boolean> {
   });
 }
 
-function tellFaults(text: string, log: Pick<Log, 'warn'>): void {
+function logErrors(text: string, log: Pick<Log, 'warn'>): void {
   // Skip route errors: the node itself reports unreachable peers.
   for (const [, line] of text.matchAll(/\[(?:ERR|FTL)\] (?!Error trying to connect to route)(.*)/g))
     log.warn(`nats-server: ${line}`);

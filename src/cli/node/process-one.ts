@@ -3,7 +3,7 @@
  * zombies. Node reaps only its own children. So this process replaces itself with a shell, which starts the node as a
  * child and forwards signals.
  */
-export function leaveProcessOne(): void {
+export function execUnderInit(): void {
   if (process.pid !== 1) return;
   // Available since Node 22.15.
   const { execve } = process as { readonly execve?: (file: string, words: string[], env: NodeJS.ProcessEnv) => void };

@@ -8,46 +8,46 @@ import { messageOf } from '../../base/errors.ts';
 import { type LogLevel, setLogLevel } from '../../base/pino-log.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import type { Log } from '../../base/telemetry.ts';
-import type { Post } from '../../messages/messenger.ts';
+import type { NotificationConfig } from '../../messages/messenger.ts';
 import { type NodeSettings, SETTINGS, type SettingRow } from '../settings/table.ts';
 import { HttpCertificate } from './http-certificate.ts';
 import type { Secrets } from './secrets.ts';
 
-export interface Loaded<Read extends NodeSettings = NodeSettings> {
+export interface LoadedConfig<Read extends NodeSettings = NodeSettings> {
   readonly settings: Read;
   readonly secrets: Secrets;
   /** The notification configuration. */
-  readonly post: Post;
+  readonly post: NotificationConfig;
 }
 
 const STDERR = 2;
-let hasComeEarly = false;
+let hasEarlySighup = false;
 
 /**
  * Call before reading the settings. By default SIGHUP would kill a starting node, and systemd would treat that as a
  * clean exit. On a terminal, the default is kept.
  */
-export function keepEarlySignal(): void {
+export function deferEarlySighup(): void {
   if (isatty(STDERR)) return;
   process.on('SIGHUP', () => {
-    hasComeEarly = true;
+    hasEarlySighup = true;
   });
 }
 
-export class Renewal {
-  readonly #load: () => Promise<Loaded>;
+export class ConfigReloader {
+  readonly #load: () => Promise<LoadedConfig>;
   readonly #log: Log;
   readonly #hadTerminal = isatty(STDERR);
   readonly #started: NodeSettings;
   /** Null if the node was started without TLS; a reload cannot enable it. */
   readonly certificate: HttpCertificate | null;
   #apiToken: string | null;
-  #tellThread: (level: LogLevel) => void = () => {};
-  #post: Post;
-  #renewPost: (post: Post) => void = () => {};
+  #setThreadLogLevel: (level: LogLevel) => void = () => {};
+  #post: NotificationConfig;
+  #renewPost: (post: NotificationConfig) => void = () => {};
 
   /** Installs the SIGHUP handler. */
-  constructor(load: () => Promise<Loaded>, { settings, secrets, post }: Loaded, log: Log) {
+  constructor(load: () => Promise<LoadedConfig>, { settings, secrets, post }: LoadedConfig, log: Log) {
     this.#load = load;
     this.#log = log;
     this.#started = settings;
@@ -58,9 +58,9 @@ export class Renewal {
     this.#post = post;
     process.on('SIGHUP', () => {
       if (this.#hadTerminal && !isatty(STDERR)) endWithTerminal();
-      else void this.#renew();
+      else void this.#reload();
     });
-    if (hasComeEarly) void this.#renew();
+    if (hasEarlySighup) void this.#reload();
   }
 
   /** Returns a getter for the current API token, or null if the node was started without one. */
@@ -69,20 +69,20 @@ export class Renewal {
   }
 
   /** The consensus thread has its own logger. */
-  onLogLevel(tell: (level: LogLevel) => void): void {
-    this.#tellThread = tell;
+  onLogLevel(listener: (level: LogLevel) => void): void {
+    this.#setThreadLogLevel = listener;
   }
 
-  get post(): Post {
+  get post(): NotificationConfig {
     return this.#post;
   }
 
-  onPost(renew: (post: Post) => void): void {
+  onPost(renew: (post: NotificationConfig) => void): void {
     this.#renewPost = renew;
   }
 
-  async #renew(): Promise<void> {
-    let loaded: Loaded;
+  async #reload(): Promise<void> {
+    let loaded: LoadedConfig;
     try {
       loaded = await this.#load();
     } catch (error) {
@@ -94,7 +94,7 @@ export class Renewal {
     if (this.#apiToken !== null && secrets.apiToken !== null) this.#apiToken = secrets.apiToken;
     await this.certificate?.reload();
     setLogLevel(settings.logLevel);
-    this.#tellThread(settings.logLevel);
+    this.#setThreadLogLevel(settings.logLevel);
     this.#post = loaded.post;
     this.#renewPost(loaded.post);
     this.#log.info(

@@ -8,19 +8,19 @@ import { dirname } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import type { CertificatePair } from '../../api/doors/fastify-https.ts';
 import { parseNatsAddress } from '../../api/doors/nats-address.ts';
-import { type Fault, messageOf } from '../../base/errors.ts';
-import type { NatsDoor } from '../../cluster/nats-door.ts';
+import { messageOf, type ValidationError } from '../../base/errors.ts';
+import type { NatsEndpoint } from '../../cluster/nats-door.ts';
 import {
-  type Reading,
+  deriveApiToken,
+  type ParseResult,
   readCredentials,
   readKey,
   readPassword,
   readPem,
   readToken,
-  tokenOfKey,
 } from '../secret-bytes.ts';
 import { type NodeSettings, SETTINGS, type SettingName } from '../settings/table.ts';
-import { peerDoor } from './peer-nats-config.ts';
+import { peerEndpoint } from './peer-nats-config.ts';
 
 export interface Secrets {
   /** Null if HTTP requires no authentication. */
@@ -30,7 +30,7 @@ export interface Secrets {
   /** Also accepted during key rotation. */
   readonly otherClusterKey?: Uint8Array;
   /** Has no servers if `dev` was started without a NATS URL. */
-  readonly nats: NatsDoor;
+  readonly nats: NatsEndpoint;
   /** Undefined without TLS. */
   readonly certificate?: CertificatePair;
   /** Warnings about world-readable files. */
@@ -39,16 +39,16 @@ export interface Secrets {
 
 const FILE_BYTES_MAX = 65_536;
 const OTHERS_READ = 0o004;
-const OTHERS_PASS = 0o001;
+const OTHERS_SEARCH = 0o001;
 
 /** `secrets` must not be used if there are errors. Absent settings are skipped. */
 export async function checkSecrets(
   settings: Partial<NodeSettings>,
-): Promise<{ readonly secrets: Secrets; readonly faults: readonly Fault[] }> {
-  const files = new SecretFiles();
+): Promise<{ readonly secrets: Secrets; readonly faults: readonly ValidationError[] }> {
+  const files = new SecretFileReader();
   const ownToken = await files.read('api-token-file', settings.apiTokenFile, readToken);
   const clusterKey = await files.read('cluster-key-file', settings.clusterKeyFile, readKey);
-  const apiToken = clusterKey !== undefined && hasDerivedToken(settings) ? tokenOfKey(clusterKey) : ownToken;
+  const apiToken = clusterKey !== undefined && hasDerivedToken(settings) ? deriveApiToken(clusterKey) : ownToken;
   const otherKey = await files.read('other-cluster-key-file', settings.otherClusterKeyFile, readKey);
   const password = await files.read('nats-password-file', settings.natsPasswordFile, readPassword);
   const creds = await files.read('nats-creds', settings.natsCreds, readCredentials);
@@ -59,10 +59,10 @@ export async function checkSecrets(
   const certificate = await readCertificate(files, settings);
 
   const { natsUrl = '', natsPeers = [], natsUser = '' } = settings;
-  const address: NatsDoor = natsUrl === '' ? { servers: [] } : parseNatsAddress(natsUrl);
+  const address: NatsEndpoint = natsUrl === '' ? { servers: [] } : parseNatsAddress(natsUrl);
   const isTls = address.tls !== undefined || caFile !== undefined || certFile !== undefined;
-  const peers = natsPeers.length === 0 ? {} : peerDoor(natsPeers, clusterKey ?? NO_KEY);
-  const nats: NatsDoor = {
+  const peers = natsPeers.length === 0 ? {} : peerEndpoint(natsPeers, clusterKey ?? NO_KEY);
+  const nats: NatsEndpoint = {
     servers: address.servers,
     ...(isTls ? { tls: present({ caFile, certFile, keyFile }) } : {}),
     ...present({ user: natsUser === '' ? address.user : natsUser, password: password ?? address.password }),
@@ -85,20 +85,20 @@ export type CertificateSettings = Partial<Pick<NodeSettings, 'httpTlsCert' | 'ht
 
 /** Returns undefined if no certificate is configured, or if it is invalid; errors are recorded in `files`. */
 export async function readCertificate(
-  files: SecretFiles,
+  files: SecretFileReader,
   { httpTlsCert = '', httpTlsKey = '' }: CertificateSettings,
 ): Promise<CertificatePair | undefined> {
   const cert = await files.read('http-tls-cert', httpTlsCert, readPem, 'public');
   const key = await files.read('http-tls-key', httpTlsKey, readPem);
   if (cert === undefined || key === undefined) return undefined;
-  const why = whyUnusable({ cert, key });
+  const why = certificateError({ cert, key });
   if (why === undefined) return { cert, key };
   const [name, message] = why;
   return files.reject(name, name === 'http-tls-key' ? httpTlsKey : httpTlsCert, message);
 }
 
 /** OpenSSL detects a mismatch only if certificate and key are of the same type; others would fail at the handshake. */
-function whyUnusable(pair: CertificatePair): readonly ['http-tls-cert' | 'http-tls-key', string] | undefined {
+function certificateError(pair: CertificatePair): readonly ['http-tls-cert' | 'http-tls-key', string] | undefined {
   let key: KeyObject;
   try {
     key = createPrivateKey(pair.key);
@@ -115,15 +115,15 @@ function whyUnusable(pair: CertificatePair): readonly ['http-tls-cert' | 'http-t
   }
 }
 
-export class SecretFiles {
-  readonly faults: Fault[] = [];
+export class SecretFileReader {
+  readonly faults: ValidationError[] = [];
   readonly warnings: string[] = [];
 
   /** Returns undefined if no path is given or the file is invalid. */
   async read<Value>(
     name: SettingName,
     path: string | undefined,
-    parse: (bytes: Uint8Array) => Reading<Value>,
+    parse: (bytes: Uint8Array) => ParseResult<Value>,
     kind: 'secret' | 'public' = 'secret',
   ): Promise<Value | undefined> {
     if (path === undefined || path === '') return undefined;
@@ -180,7 +180,7 @@ async function isOpenToOthers(file: FileHandle, path: string): Promise<boolean> 
   const found = await file.stat();
   if (!found.isFile() || (found.mode & OTHERS_READ) === 0) return false;
   for (let below = await realpath(path); below !== dirname(below); below = dirname(below)) {
-    if (((await stat(dirname(below))).mode & OTHERS_PASS) === 0) return false;
+    if (((await stat(dirname(below))).mode & OTHERS_SEARCH) === 0) return false;
   }
   return true;
 }

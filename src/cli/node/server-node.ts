@@ -1,34 +1,34 @@
 /** Starts and gracefully stops `carillon server`. */
 import type { HealthView } from '../../api/backend/backend.ts';
 import type { ServerBackend } from '../../api/backend/server-backend.ts';
-import type { HttpDoor } from '../../api/doors/fastify-door.ts';
-import { createHttpDoor } from '../../api/doors/fastify-http.ts';
-import { NatsGroup } from '../../api/doors/nats-group.ts';
+import type { HttpTransport } from '../../api/doors/fastify-door.ts';
+import { createHttpTransport } from '../../api/doors/fastify-http.ts';
+import { QueueGroupMembership } from '../../api/doors/nats-group.ts';
 import { type NatsService, startNatsService, startWaitingNatsService } from '../../api/doors/nats-service.ts';
 import { API } from '../../api/operations.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import type { Log } from '../../base/telemetry.ts';
 import type { Clock } from '../../base/time.ts';
 import { watchJobs } from '../../cluster/had-jobs.ts';
-import { LonelyNode } from '../../cluster/lonely-node.ts';
+import { LeaderlessFailover } from '../../cluster/lonely-node.ts';
 import { watchRemoval } from '../../cluster/removal-watch.ts';
-import { openWorkWires } from '../../node/nats-wires.ts';
+import { openWorkTransport } from '../../node/nats-wires.ts';
 import type { RunningNode } from '../../node/node.ts';
 import { serversOf } from '../../raft/membership.ts';
 import { readMeta } from '../../scheduler/state/state.ts';
 import { NODE_EXIT_CODES } from '../exit-codes.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
 import { heardName, heardNodes, joinAsMember, type Member, presenceCheck, waitingServers } from './cluster-member.ts';
-import { beginNode, type ClusterNode, clusterConfig } from './cluster-node.ts';
+import { type ClusterNode, clusterConfig, initProcess } from './cluster-node.ts';
 import type { StopSignals } from './dev-signals.ts';
 import { ownHost } from './join-servers.ts';
 import { LeadershipLog } from './leadership-log.ts';
-import { doorThrough, openPeers, ownPeerAddress } from './nats-peers.ts';
-import { advertisedAddress, clusterSecrets } from './node-parts.ts';
-import { startPeerNats } from './peer-nats.ts';
-import type { Loaded } from './renewal.ts';
+import { openPeers, ownPeerAddress, withPeerAddresses } from './nats-peers.ts';
+import { advertisedAddress, clusterSecretKey } from './node-parts.ts';
+import { startManagedNats } from './peer-nats.ts';
+import type { LoadedConfig } from './renewal.ts';
 import { startServing } from './serving-node.ts';
-import { openWaitingDoor, type Waiting } from './waiting-door.ts';
+import { openStartupServer, type Waiting } from './waiting-door.ts';
 
 /** How long clients have to receive their responses after the drain. */
 const GRACE_MS = 1_000;
@@ -37,23 +37,23 @@ const TRANSFER_MS = 2_000;
 
 /** Returns null if a signal arrives before the node has joined a cluster. */
 export async function startServerNode(
-  loaded: Loaded<ServerSettings>,
+  loaded: LoadedConfig<ServerSettings>,
   version: string,
-  load: () => Promise<Loaded>,
+  load: () => Promise<LoadedConfig>,
   onFresh: (directory: string) => void,
 ): Promise<ClusterNode | null> {
   const { settings, secrets } = loaded;
   const { nodeName } = settings;
-  const { plainLog, log, stop, renewal, metrics, onStopProcess } = beginNode('server', loaded, version, load);
+  const { plainLog, log, stop, renewal, metrics, onStopProcess } = initProcess('server', loaded, version, load);
   const { cluster } = settings;
   const { apiToken, certificate } = renewal;
   const peers = openPeers(settings);
-  const peerPort = peers === null ? undefined : await startPeerNats({ settings, peers, secrets, apiToken, log });
+  const peerPort = peers === null ? undefined : await startManagedNats({ settings, peers, secrets, apiToken, log });
   const host = settings.advertise?.host ?? (settings.join.length > 0 ? await ownHost(settings) : undefined);
-  const door = doorThrough(secrets.nats, peers, peerPort);
+  const door = withPeerAddresses(secrets.nats, peers, peerPort);
   const startNats = ({ context, ...own }: Waiting) =>
     startWaitingNatsService({ door, cluster, version, ...own, context: { ...context, operations: API } });
-  const waiting = await openWaitingDoor(settings.http, { nodeName, apiToken, certificate, log, metrics, startNats });
+  const waiting = await openStartupServer(settings.http, { nodeName, apiToken, certificate, log, metrics, startNats });
   const onWaiting = waiting.setReason;
   const member = await joinAsMember({
     ...{
@@ -89,7 +89,7 @@ export async function startServerNode(
     onStopProcess,
     disk,
     directory,
-    secretKey: clusterSecrets(secrets),
+    secretKey: clusterSecretKey(secrets),
     nats: way,
     findNats: () => Promise.resolve(way.door),
     config: {
@@ -99,7 +99,7 @@ export async function startServerNode(
     platform: {
       clock,
       connect: (self) =>
-        openWorkWires(way, self, { clock, log, metrics }, { ...member, hearsAll: settings.threads === 1 }),
+        openWorkTransport(way, self, { clock, log, metrics }, { ...member, hearsAll: settings.threads === 1 }),
       checks: () => [natsHealth.check(clock.monotonic()), presenceCheck(member), memberCheck(isMember())],
       onNatsProblem: (purpose, problem) => natsHealth.onProblem(purpose, problem),
       waitingServers: () => waitingServers(member, clock.monotonic()),
@@ -113,9 +113,9 @@ export async function startServerNode(
     },
   });
   const endJobsWatch = watchJobs({ presence: member.presence, files: disk, log, look: () => hadJobs(node) });
-  let tellRemoved: () => void = () => {};
+  let resolveRemoved: () => void = () => {};
   const removed = new Promise<void>((resolve) => {
-    tellRemoved = resolve;
+    resolveRemoved = resolve;
   });
   isMember = watchRemoval({
     presence: member.presence,
@@ -128,10 +128,10 @@ export async function startServerNode(
     onRemoved: (error) => {
       log.error(error.message, { code: error.code });
       process.exitCode = NODE_EXIT_CODES[error.code] ?? 1;
-      tellRemoved();
+      resolveRemoved();
     },
   });
-  const http = createHttpDoor({ context, nodeName, version, apiToken, certificate });
+  const http = createHttpTransport({ context, nodeName, version, apiToken, certificate });
   const url = await waiting.handOver(http);
   const endRefreshing = keepFresh(log);
   const service = startNatsService({ context, cluster, nodeName, version, door: way.door });
@@ -141,7 +141,7 @@ export async function startServerNode(
     member.connection.tryOther();
     tryOtherNats();
   };
-  const endWatching = keepLooking({ service, backend, clock, log, moveOn });
+  const endWatching = watchHealth({ service, backend, clock, log, moveOn });
   const parts = { http, service, node, member, endRefreshing, endWatching, endJobsWatch, stop, log };
   const ended = Promise.race([stop.asked, removed]).then(() => close(parts));
   return { url, address, directory, nats: member.connection.server, ended };
@@ -159,15 +159,15 @@ function memberCheck(isOk: boolean): HealthView['checks'][number] {
   return { name: 'member', isOk, detail: isOk ? '' : 'the other servers do not count this one among them' };
 }
 
-const LOOK_MS = 250;
+const POLL_MS = 250;
 /** The poll interval once the server is ready. */
-const CALM_LOOK_MS = 1_000;
+const READY_POLL_MS = 1_000;
 
 /**
  * Polls health to join or leave the NATS queue group and to log leader changes. Calls `moveOn` to switch NATS servers
  * if no leader is reachable.
  */
-function keepLooking(parts: {
+function watchHealth(parts: {
   readonly service: NatsService;
   readonly backend: ServerBackend;
   readonly clock: Clock;
@@ -175,16 +175,16 @@ function keepLooking(parts: {
   readonly moveOn: () => void;
 }): () => void {
   const { service, backend, clock, log, moveOn } = parts;
-  const lonely = new LonelyNode();
-  const group = new NatsGroup(clock.monotonic());
+  const lonely = new LeaderlessFailover();
+  const group = new QueueGroupMembership(clock.monotonic());
   const leadership = new LeadershipLog(log);
   let isReady = false;
-  const lookLater = () => {
-    const pauseMs = isReady ? CALM_LOOK_MS : LOOK_MS;
-    return clock.after(pauseMs, () => void look(), pauseMs / 10);
+  const schedulePoll = () => {
+    const pauseMs = isReady ? READY_POLL_MS : POLL_MS;
+    return clock.after(pauseMs, () => void poll(), pauseMs / 10);
   };
-  const look = async () => {
-    timer = lookLater();
+  const poll = async () => {
+    timer = schedulePoll();
     const health = await backend.health();
     isReady = group.belongs(health.checks, clock.monotonic());
     service.setReady(isReady);
@@ -192,14 +192,14 @@ function keepLooking(parts: {
     if (lonely.shouldMove(health.leader !== null, clock.monotonic())) moveOn();
   };
   service.setReady(false);
-  let timer = lookLater();
+  let timer = schedulePoll();
   return () => timer.cancel();
 }
 
 async function close(parts: {
   readonly stop: StopSignals;
   readonly log: Log;
-  readonly http: HttpDoor;
+  readonly http: HttpTransport;
   readonly service: NatsService;
   readonly node: RunningNode;
   readonly member: Member;

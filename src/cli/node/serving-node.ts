@@ -2,26 +2,26 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { systemTurns } from '../../actors/system-turns.ts';
-import { noteRefusals, RefusalNotes } from '../../api/access/audit-refusals.ts';
-import { Tokens } from '../../api/access/tokens.ts';
+import { createDenialLogger, DenialAuditor } from '../../api/access/audit-refusals.ts';
+import { TokenCache } from '../../api/access/tokens.ts';
 import { DiskReader } from '../../api/backend/disk-reader.ts';
 import { sendTraces } from '../../api/backend/otel-traces.ts';
 import type { ServerBackend } from '../../api/backend/server-backend.ts';
 import { StateMetrics } from '../../api/backend/state-metrics.ts';
-import { type ApiContext, LISTENING_MAX, type SecretKey, WAITING_MAX } from '../../api/call.ts';
+import { type ApiContext, CHANGE_STREAMS_MAX, type SecretKey, WAITING_REQUESTS_MAX } from '../../api/call.ts';
 import { API } from '../../api/operations.ts';
 import { packBackup } from '../../backup/pack-backup.ts';
-import { keepBackups, type ScheduleOptions } from '../../backup/schedule.ts';
+import { type ScheduleOptions, startBackupSchedule } from '../../backup/schedule.ts';
 import { openStore } from '../../backup/system-backup-bytes.ts';
 import type { PromMetrics } from '../../base/prom-metrics.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import type { Log } from '../../base/telemetry.ts';
-import type { NatsDoor } from '../../cluster/nats-door.ts';
+import type { NatsEndpoint } from '../../cluster/nats-door.ts';
 import { formatDuration } from '../../jobs/duration.ts';
 import { openZones } from '../../jobs/system-zones.ts';
-import { oldZoneWarning } from '../../jobs/zone-names.ts';
+import { legacyZoneWarning } from '../../jobs/zone-names.ts';
 import { consensusThread } from '../../node/consensus-thread.ts';
-import type { NatsWay } from '../../node/nats-wires.ts';
+import type { NatsAccess } from '../../node/nats-wires.ts';
 import { type RunningNode, startNode } from '../../node/node.ts';
 import type { NodeConfig, Platform } from '../../node/platform.ts';
 import { ServerSide } from '../../node/server-side.ts';
@@ -29,15 +29,15 @@ import { keys } from '../../scheduler/state/row-keys.ts';
 import type { MetaRow } from '../../scheduler/state/rows.ts';
 import type { ClusterSettings } from '../../scheduler/state/settings.ts';
 import { readMeta } from '../../scheduler/state/state.ts';
-import { toldJob } from '../../scheduler/state/told.ts';
+import { summarizeJob } from '../../scheduler/state/told.ts';
 import type { Disk } from '../../store/disk.ts';
 import type { BackupSettings } from '../settings/backup.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
 import { MainMetrics } from './main-metrics.ts';
-import { makeExecutors } from './node-executors.ts';
+import { createExecutors } from './node-executors.ts';
 import { startMessenger } from './node-messenger.ts';
 import { keepFactsFresh, mint, type StopProcess } from './node-parts.ts';
-import type { Renewal } from './renewal.ts';
+import type { ConfigReloader } from './renewal.ts';
 
 export interface ServingOptions {
   readonly settings: ServerSettings;
@@ -45,16 +45,16 @@ export interface ServingOptions {
   /** The node adds its own name to log lines. */
   readonly log: Log;
   readonly metrics: PromMetrics;
-  readonly renewal: Renewal;
+  readonly renewal: ConfigReloader;
   readonly onStopProcess: StopProcess;
   readonly disk: Disk;
   readonly directory: string;
   /** Null for a single-node cluster. */
-  readonly nats: NatsWay | null;
+  readonly nats: NatsAccess | null;
   /** Absent if the node has no key for secrets. */
   readonly secretKey?: SecretKey | undefined;
   /** Resolves to the NATS on which events are published, or null. */
-  readonly findNats: () => Promise<NatsDoor | null>;
+  readonly findNats: () => Promise<NatsEndpoint | null>;
   readonly config: Omit<NodeConfig, 'isServer'>;
   readonly platform: Pick<Platform, 'connect'> & Partial<Platform>;
 }
@@ -88,7 +88,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   renewal.onLogLevel((level) => thread?.setLogLevel(level));
   const zones = openZones();
   const { sender, messenger, close: closeMessenger } = startMessenger({ ...options, ...config, zones });
-  const { executors, executorsHere, programs } = makeExecutors(settings, version, log, directory);
+  const { executors, executorsHere, programs } = createExecutors(settings, version, log, directory);
   const mainMetrics = new MainMetrics(metrics, { version, directory, cluster: settings.cluster, kind: 'server' });
   const mainText = () => mainMetrics.text();
   const started = await startNode(
@@ -124,8 +124,8 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   const { jobMetrics: jobsMax, dkronMetrics: hasDkronNames } = settings;
   mainMetrics.begin(node, new StateMetrics({ ...rows, clock: node.system.clock, metrics, jobsMax, hasDkronNames }));
   const backend = node.backend as ServerBackend;
-  const logRefusal = noteRefusals({ clock: node.system.clock, log, metrics });
-  const refusals = new RefusalNotes({ backend, clock: node.system.clock, makeRequestId: randomUUID });
+  const logRefusal = createDenialLogger({ clock: node.system.clock, log, metrics });
+  const refusals = new DenialAuditor({ backend, clock: node.system.clock, makeRequestId: randomUUID });
   const context: ApiContext = {
     operations: API,
     version,
@@ -138,11 +138,11 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     metrics,
     workers: node.work.workers,
     messages: {
-      test: (job) => sender.test(job && { ...toldJob(job), nextMs: job.nextMs }),
+      test: (job) => sender.test(job && { ...summarizeJob(job), nextMs: job.nextMs }),
       receivers: () => [...sender.post.receivers.keys()],
       hasMail: () => sender.post.mail !== null,
     },
-    access: { tokens: new Tokens(backend), apiToken: renewal.apiToken, natsRole: settings.natsRole },
+    access: { tokens: new TokenCache(backend), apiToken: renewal.apiToken, natsRole: settings.natsRole },
     refused: (refusal) => {
       logRefusal(refusal);
       refusals.add(refusal);
@@ -150,8 +150,8 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     ...(secretKey === undefined ? {} : { secrets: secretKey }),
     leave: () => void process.kill(process.pid, 'SIGTERM'),
     makeRequestId: randomUUID,
-    waiting: { count: 0, countMax: WAITING_MAX },
-    listening: { count: 0, countMax: LISTENING_MAX },
+    waiting: { count: 0, countMax: WAITING_REQUESTS_MAX },
+    listening: { count: 0, countMax: CHANGE_STREAMS_MAX },
   };
   return {
     node,
@@ -164,7 +164,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       const stored = meta === null || meta.cluster === '' ? settings : meta.settings;
       nodeLog.info(`zone data ${zones.version}, of ${zones.source}`);
       for (const line of describeDifferences(settings, stored)) nodeLog.warn(line);
-      const zoneWarning = oldZoneWarning(zones, stored.defaultZone);
+      const zoneWarning = legacyZoneWarning(zones, stored.defaultZone);
       if (zoneWarning !== undefined) nodeLog.warn(`default zone of the cluster: ${zoneWarning}`);
       backend.readAhead();
       const endFacts = keepFactsFresh(backend, onStopProcess);
@@ -228,5 +228,5 @@ function startBackups({ settings, backend, ...options }: BackupOptions): () => v
   const { backupDir, backupEveryMs: everyMs, backupKeep: keep } = settings;
   if (backupDir === '') return () => {};
   const take = async () => packBackup(await backend.backup({ isJobsOnly: false, hasOutputs: false }));
-  return keepBackups({ ...options, everyMs, keep, store: openStore(backupDir), take });
+  return startBackupSchedule({ ...options, everyMs, keep, store: openStore(backupDir), take });
 }

@@ -2,19 +2,19 @@
 import { readFile } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { missingForS3 } from '../../backup/system-s3-store.ts';
-import { CodedError, type Fault, messageOf } from '../../base/errors.ts';
+import { CodedError, messageOf, type ValidationError } from '../../base/errors.ts';
 import { decodeText, parseJsonText } from '../../base/text.ts';
 import { isJsonMap, type Json } from '../../jobs/field-kinds.ts';
 import { openZones } from '../../jobs/system-zones.ts';
-import type { Post } from '../../messages/messenger.ts';
-import { openPost } from '../../messages/open-post.ts';
+import type { NotificationConfig } from '../../messages/messenger.ts';
+import { buildNotificationConfig } from '../../messages/open-post.ts';
 import { readPassword } from '../secret-bytes.ts';
-import type { MessageSettings } from '../settings/messages.ts';
-import { checkSettings, type Given, settingsError } from '../settings/read-settings.ts';
+import type { NotificationSettings } from '../settings/messages.ts';
+import { checkSettings, type SettingSources, settingsError } from '../settings/read-settings.ts';
 import { type NodeCommand, REQUIRED } from '../settings/row.ts';
 import { type NodeSettings, settingsFor, variableOf } from '../settings/table.ts';
-import type { Loaded } from './renewal.ts';
-import { checkSecrets, SecretFiles } from './secrets.ts';
+import type { LoadedConfig } from './renewal.ts';
+import { checkSecrets, SecretFileReader } from './secrets.ts';
 
 /** A snapshot from start-up, because the node later sets variables for its threads. */
 const ENVIRONMENT = { ...process.env };
@@ -24,9 +24,9 @@ export type NodeOptions = Readonly<Record<string, string | string[] | boolean>>;
 
 /** Adds a flag for each setting that the command takes, and `--config`. */
 export function addSettingOptions(command: Command, node: NodeCommand): Command {
-  for (const [name, row, standard] of settingsFor(node)) {
+  for (const [name, row, defaultValue] of settingsFor(node)) {
     const flag = row.placeholder === '' ? `--${name}` : `--${name} <${row.placeholder}>`;
-    const option = new Option(flag, `${row.help} (${variableOf(name)}${standardText(standard)})`);
+    const option = new Option(flag, `${row.help} (${variableOf(name)}${defaultText(defaultValue)})`);
     if (row.isRepeatable) option.argParser((value: string, before: string[] | undefined) => [...(before ?? []), value]);
     command.addOption(option);
   }
@@ -37,18 +37,18 @@ export function addSettingOptions(command: Command, node: NodeCommand): Command 
 export async function loadSettings<Read extends NodeSettings>(
   node: NodeCommand,
   options: NodeOptions,
-): Promise<Loaded<Read>> {
-  const { settings, faults } = checkSettings(node, await readGiven(node, options), openZones());
+): Promise<LoadedConfig<Read>> {
+  const { settings, faults } = checkSettings(node, await readSources(node, options), openZones());
   const { secrets, faults: ofFiles } = await checkSecrets(settings);
-  const all = [...faults, ...ofFiles, ...withoutAccount(settings)];
+  const all = [...faults, ...ofFiles, ...checkS3Credentials(settings)];
   if (all.length > 0) throw settingsError(all);
-  const { post, faults: ofMessages, warnings } = await checkMessages(settings as Read);
+  const { post, faults: ofMessages, warnings } = await loadNotificationSettings(settings as Read);
   if (ofMessages.length > 0) throw settingsError(ofMessages);
   return { settings: settings as Read, secrets: { ...secrets, warnings: [...secrets.warnings, ...warnings] }, post };
 }
 
 /** S3 credentials come from the standard AWS environment variables, not from settings. */
-function withoutAccount({ backupDir = '' }: Partial<NodeSettings>): readonly Fault[] {
+function checkS3Credentials({ backupDir = '' }: Partial<NodeSettings>): readonly ValidationError[] {
   const missing = missingForS3(backupDir, ENVIRONMENT);
   if (missing.length === 0) return [];
   const message = `needs ${missing.join(' and ')} in the environment of the node`;
@@ -56,7 +56,7 @@ function withoutAccount({ backupDir = '' }: Partial<NodeSettings>): readonly Fau
 }
 
 /** Collects the raw values from flags, environment and settings file. Throws `settings` if the file cannot be read. */
-export async function readGiven(node: NodeCommand, options: NodeOptions): Promise<Given> {
+export async function readSources(node: NodeCommand, options: NodeOptions): Promise<SettingSources> {
   const flags: Record<string, string | readonly string[]> = {};
   for (const [name] of settingsFor(node)) {
     const value = options[new Option(`--${name}`).attributeName()];
@@ -66,9 +66,9 @@ export async function readGiven(node: NodeCommand, options: NodeOptions): Promis
   return { flags, environment: ENVIRONMENT, file: path === undefined ? undefined : await readSettingsFile(path) };
 }
 
-function standardText(standard: string): string {
-  if (standard === '' || standard === 'false') return '';
-  return standard === REQUIRED ? `, ${standard}` : `, default ${standard}`;
+function defaultText(defaultValue: string): string {
+  if (defaultValue === '' || defaultValue === 'false') return '';
+  return defaultValue === REQUIRED ? `, ${defaultValue}` : `, default ${defaultValue}`;
 }
 
 async function readSettingsFile(path: string): Promise<unknown> {
@@ -82,20 +82,20 @@ async function readSettingsFile(path: string): Promise<unknown> {
 }
 
 /** Loads the notification settings and their files. Called again on SIGHUP. */
-async function checkMessages(settings: MessageSettings): Promise<{
+async function loadNotificationSettings(settings: NotificationSettings): Promise<{
   /** Must not be used if there are errors. */
-  readonly post: Post;
-  readonly faults: readonly Fault[];
+  readonly post: NotificationConfig;
+  readonly faults: readonly ValidationError[];
   readonly warnings: readonly string[];
 }> {
-  const files = new SecretFiles();
+  const files = new SecretFileReader();
   const password = await files.read('mail-password-file', settings.mailPasswordFile, readPassword);
   const webhookSecret = (await files.read('webhook-secret-file', settings.webhookSecretFile, readPassword)) ?? '';
   const document = await files.read('messages-file', settings.messagesFile, readDocument);
-  const faults: Fault[] = [];
-  const file = document === undefined ? null : await withFiles(document, faults, files.warnings);
+  const faults: ValidationError[] = [];
+  const file = document === undefined ? null : await resolveFileOptions(document, faults, files.warnings);
   const mailPassword = password ?? settings.mailPassword;
-  const post = openPost({ ...settings, mailPassword, webhookSecret }, file, faults);
+  const post = buildNotificationConfig({ ...settings, mailPassword, webhookSecret }, file, faults);
   return { post, faults: [...files.faults, ...faults], warnings: files.warnings };
 }
 
@@ -109,7 +109,7 @@ function readDocument(bytes: Uint8Array): { readonly value: Json } | string {
 }
 
 /** Resolves the `_file` options of receivers: `url_file` is the path of a file that contains `url`. */
-async function withFiles(document: Json, faults: Fault[], warnings: string[]): Promise<Json> {
+async function resolveFileOptions(document: Json, faults: ValidationError[], warnings: string[]): Promise<Json> {
   if (!isJsonMap(document) || !isJsonMap(document['receivers'])) return document;
   const receivers = await Promise.all(
     Object.entries(document['receivers']).map(async ([name, given]) => {
@@ -117,7 +117,7 @@ async function withFiles(document: Json, faults: Fault[], warnings: string[]): P
       const options = await Promise.all(
         Object.entries(given).map(async ([option, value]) => {
           if (!option.endsWith('_file') || typeof value !== 'string') return [option, value] as const;
-          const files = new SecretFiles();
+          const files = new SecretFileReader();
           const text = await files.read('messages-file', value, readPassword);
           const field = `messages-file.receivers.${name}.${option}`;
           faults.push(...files.faults.map((fault) => ({ ...fault, field, allowed: 'a file' })));

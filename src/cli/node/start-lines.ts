@@ -1,12 +1,12 @@
 /** Start-up banners of `server` and `agent`: addresses, and the commands to run next. */
 import { isLoopbackHost } from '../../api/doors/http-guard.ts';
-import { withoutSecrets } from '../../client/shown-address.ts';
-import { quoted } from '../../jobs/split-words.ts';
+import { redactUrl } from '../../client/shown-address.ts';
+import { shellQuote } from '../../jobs/split-words.ts';
 import { URL_DEFAULT } from '../commands/shown-address.ts';
 import type { NodeSettings } from '../settings/table.ts';
 import { JOIN_PORT } from '../settings/text.ts';
 import type { ClusterNode } from './cluster-node.ts';
-import { partsOf } from './peer-nats-config.ts';
+import { splitHostPort } from './peer-nats-config.ts';
 import { hasDerivedToken } from './secrets.ts';
 
 type Shown = Pick<
@@ -37,7 +37,7 @@ export function describeUp(
     ...(isJoined && kind === 'server' ? [`Page   ${shownUrl}/ui/`] : []),
     ...(url === '' ? [] : [`HTTP   ${shownUrl}`]),
     // Prefer the connected server: the configured peers may have been replaced.
-    `NATS   ${natsPeers.length === 0 ? withoutSecrets(natsUrl) : (nats ?? natsPeers.join(', '))}`,
+    `NATS   ${natsPeers.length === 0 ? redactUrl(natsUrl) : (nats ?? natsPeers.join(', '))}`,
     `Data   ${directory}`,
     '',
     // A certificate is valid for the host name, not for loopback.
@@ -68,7 +68,9 @@ function firstSteps(settings: Shown, url: string): readonly string[] {
   return [
     'The cluster is ready. Begin here with:',
     ...(here === URL_DEFAULT ? [] : [`  export CARILLON_URL=${here}`]),
-    ...(file === '' ? [] : [`  export CARILLON_TOKEN=$(${command} ${quoted(file)})     # the page asks for it, too`]),
+    ...(file === ''
+      ? []
+      : [`  export CARILLON_TOKEN=$(${command} ${shellQuote(file)})     # the page asks for it, too`]),
     '  carillon cluster status',
     "  carillon job put --name first --schedule '@every 5s' --command date",
     '',
@@ -79,14 +81,14 @@ function firstSteps(settings: Shown, url: string): readonly string[] {
 /** The command is the same on every machine. */
 function commandFor(kind: 'server' | 'agent', { join, clusterKeyFile, cluster, bootstrapExpect }: Shown): string {
   const hosts = join.map((address) => address.replace(new RegExp(`:${JOIN_PORT}$`), ''));
-  const words = ['carillon', kind, '--join', hosts.join(), '--cluster-key-file', quoted(clusterKeyFile)];
+  const words = ['carillon', kind, '--join', hosts.join(), '--cluster-key-file', shellQuote(clusterKeyFile)];
   if (cluster !== 'carillon') words.push('--cluster', cluster);
   if (kind === 'server' && bootstrapExpect !== 3) words.push('--bootstrap-expect', String(bootstrapExpect));
   return words.join(' ');
 }
 
 function isOnOneMachine({ join }: Shown): boolean {
-  return join.every((address) => isLoopbackHost(partsOf(address)[0]));
+  return join.every((address) => isLoopbackHost(splitHostPort(address)[0]));
 }
 
 function text(...lines: readonly string[]): string {

@@ -9,7 +9,7 @@ import { findProgram } from '../../executors/hosts/system-environment.ts';
  * this process exits. It runs in its own process group, so that Ctrl-C does not stop the server before clients have
  * their responses.
  */
-const GUARD = `
+const WRAPPER_SCRIPT = `
 exec 3<&0
 "$@" 3<&- </dev/null &
 server=$!
@@ -27,8 +27,8 @@ export function findNatsServer(): string | undefined {
 }
 
 /** The child emits `exit` when the server stops; the server's log is on its `stderr`. */
-export function startNatsServer(binary: string, words: readonly string[]): ChildProcess {
-  const child = spawn('/bin/sh', ['-c', GUARD, 'sh', binary, ...words], {
+export function startNatsServer(binary: string, args: readonly string[]): ChildProcess {
+  const child = spawn('/bin/sh', ['-c', WRAPPER_SCRIPT, 'sh', binary, ...args], {
     stdio: ['pipe', 'ignore', 'pipe'],
     detached: true,
   });
@@ -46,7 +46,7 @@ export function reloadNatsServer(child: ChildProcess): void {
   child.stdin?.write('\n');
 }
 
-export function endNatsServer(child: ChildProcess): Promise<void> {
+export function stopNatsServer(child: ChildProcess): Promise<void> {
   return new Promise((resolve) => {
     if (child.exitCode !== null || child.signalCode !== null || child.pid === undefined) return resolve();
     // The child may be the only thing left to keep the event loop alive.

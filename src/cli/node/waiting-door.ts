@@ -4,29 +4,29 @@
  * its address.
  */
 
-import type { HttpDoor } from '../../api/doors/fastify-door.ts';
-import type { DoorCertificate } from '../../api/doors/fastify-https.ts';
-import { createWaitingDoor } from '../../api/doors/fastify-probes.ts';
+import type { HttpTransport } from '../../api/doors/fastify-door.ts';
+import type { ServerCertificate } from '../../api/doors/fastify-https.ts';
+import { createNotReadyServer } from '../../api/doors/fastify-probes.ts';
 import type { ProbeContext } from '../../api/doors/http-pages.ts';
 import type { NatsService } from '../../api/doors/nats-service.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
 import type { HttpAddress } from '../settings/table.ts';
 
-export interface WaitingDoor {
+export interface StartupServer {
   /** Has the actual port if port 0 was requested. */
   readonly address: HttpAddress;
   /** Sets what the node is waiting for. NATS requests are answered only if no other server could (`isAlone`). */
   readonly setReason: (reason: string, isAlone?: boolean) => void;
   /** Hands the address to the real server and returns its URL. */
-  handOver(door: HttpDoor): Promise<string>;
+  handOver(door: HttpTransport): Promise<string>;
   close(): Promise<void>;
 }
 
-export interface WaitingDoorOptions {
+export interface StartupServerOptions {
   readonly nodeName: string;
   readonly apiToken: (() => string) | null;
-  readonly certificate: DoorCertificate | null;
+  readonly certificate: ServerCertificate | null;
   readonly log: Log;
   readonly metrics: Metrics & { text(): Promise<string> };
   /** Set for servers, whose clients also send requests over NATS. */
@@ -42,7 +42,7 @@ export interface Waiting {
 const GRACE_MS = 200;
 
 /** Called early, so that a start that fails on its port has not already formed a cluster. */
-export async function openWaitingDoor(wanted: HttpAddress, options: WaitingDoorOptions): Promise<WaitingDoor> {
+export async function openStartupServer(wanted: HttpAddress, options: StartupServerOptions): Promise<StartupServer> {
   const { nodeName, apiToken, certificate, log, metrics, startNats } = options;
   let reason = 'it listens for the other nodes';
   const backend = {
@@ -50,13 +50,13 @@ export async function openWaitingDoor(wanted: HttpAddress, options: WaitingDoorO
     metrics: () => metrics.text(),
   };
   const context = { backend, clock: new SystemClock(), log, metrics };
-  const door = createWaitingDoor({ context, nodeName, apiToken, certificate, reason: () => reason });
+  const door = createNotReadyServer({ context, nodeName, apiToken, certificate, reason: () => reason });
   const url = await door.listen(wanted);
   let service: NatsService | undefined;
   return {
     address: { host: wanted.host, port: Number(new URL(url).port) },
-    setReason(heard, isAlone = false) {
-      reason = heard;
+    setReason(newReason, isAlone = false) {
+      reason = newReason;
       if (isAlone) service ??= startNats?.({ context, nodeName, reason: () => reason });
       service?.setReady(isAlone);
     },

@@ -3,8 +3,8 @@ import type { ExecutionState } from '../../jobs/execution.ts';
 import type { FireReason } from '../../jobs/fire.ts';
 import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
 import type { LiveNode } from '../../jobs/job-check.ts';
-import { type Lacking, missWords, waitWords } from '../../jobs/lack-words.ts';
-import { endingWords } from '../../jobs/outcome-words.ts';
+import { describeMiss, describeWait, type WaitContext } from '../../jobs/lack-words.ts';
+import { describeEnding } from '../../jobs/outcome-words.ts';
 import { missingParents } from '../../jobs/starts-by.ts';
 import { jobRow, statusRow } from '../../scheduler/state/applying.ts';
 import type { StateEvent } from '../../scheduler/state/event.ts';
@@ -31,7 +31,7 @@ export interface Finding {
 const LATE_MS = 1_000;
 const TIMES_MAX = 1_000;
 /** Intentional skips, which are not findings. */
-const MEANT: ReadonlySet<FireReason> = new Set<FireReason>(['calendar', 'disabled', 'expired', 'not-yet']);
+const INTENDED_REASONS: ReadonlySet<FireReason> = new Set<FireReason>(['calendar', 'disabled', 'expired', 'not-yet']);
 
 const CUT_OFF: ReadonlySet<ExecutionState> = new Set<ExecutionState>(['lost', 'timed-out', 'cancelled']);
 
@@ -54,7 +54,7 @@ export class Findings {
       case 'fired':
         return this.#fired(event);
       case 'waiting':
-        if (event.wait.ordinal === null) this.#waits.set(event.wait.run, this.#waitWords(event.wait.run));
+        if (event.wait.ordinal === null) this.#waits.set(event.wait.run, this.#waitReason(event.wait.run));
         return;
       case 'assigned':
         return this.#assigned(event.execution);
@@ -78,9 +78,15 @@ export class Findings {
 
   #fired({ uid, firstMs, count, outcome, reason }: Extract<StateEvent, { type: 'fired' }>): void {
     const run = this.#state.get<RunRow>(keys.run(uid, `s${firstMs}`));
-    if (outcome === 'open' && run?.state === 'pending') this.#waits.set(run.id, this.#waitWords(run.id));
-    if ((outcome !== 'skipped' && outcome !== 'missed') || MEANT.has(reason)) return;
-    this.#add({ uid, kind: outcome, why: missWords(reason, this.#lacking(uid, run)), atMs: firstMs, count });
+    if (outcome === 'open' && run?.state === 'pending') this.#waits.set(run.id, this.#waitReason(run.id));
+    if ((outcome !== 'skipped' && outcome !== 'missed') || INTENDED_REASONS.has(reason)) return;
+    this.#add({
+      uid,
+      kind: outcome,
+      why: describeMiss(reason, this.#placementContext(uid, run)),
+      atMs: firstMs,
+      count,
+    });
   }
 
   #assigned(execution: string): void {
@@ -89,7 +95,7 @@ export class Findings {
     const { run } = parts;
     this.runs += 1;
     // Without a recorded wait, the run was deferred outside the log for lack of a slot (`held-back.ts`).
-    this.#late(run, this.#state.meta.loggedMs, this.#waits.get(run) ?? `waited ${waitWords('', NOTHING_KNOWN)}`);
+    this.#late(run, this.#state.meta.loggedMs, this.#waits.get(run) ?? `waited ${describeWait('', NOTHING_KNOWN)}`);
     this.#waits.delete(run);
     const { uid, row } = this.#rowOf(run);
     const before = row?.older == null ? undefined : this.#state.get<RunRow>(keys.run(uid, row.older));
@@ -111,7 +117,7 @@ export class Findings {
     const cut = finished?.executions.find(({ state }) => CUT_OFF.has(state));
     if (finished === null || cut === undefined || finished.run.state === 'succeeded') return;
     const { state: outcome, exitCode, signal, reason } = cut;
-    const why = endingWords({ outcome, exit_code: exitCode, signal, reason });
+    const why = describeEnding({ outcome, exit_code: exitCode, signal, reason });
     this.#add({ uid: partsOfRun(run)[0], kind: 'cut-off', why, atMs: timeOf(finished.run) });
   }
 
@@ -126,12 +132,12 @@ export class Findings {
     if (known.timesMs.length < TIMES_MAX) known.timesMs.push(atMs);
   }
 
-  #waitWords(run: string): string {
+  #waitReason(run: string): string {
     const { uid, row } = this.#rowOf(run);
-    return `waited ${waitWords(row?.reason ?? '', this.#lacking(uid, row))}`;
+    return `waited ${describeWait(row?.reason ?? '', this.#placementContext(uid, row))}`;
   }
 
-  #lacking(uid: string, run: RunRow | undefined): Lacking {
+  #placementContext(uid: string, run: RunRow | undefined): WaitContext {
     const job = jobRow(this.#state, uid)?.job;
     const { tags = null, limits = null } = job ?? {};
     const sinceMs = run?.needsSinceMs;
@@ -149,7 +155,7 @@ export class Findings {
   }
 }
 
-const NOTHING_KNOWN: Lacking = { lack: undefined, tags: null, nodes: null };
+const NOTHING_KNOWN: WaitContext = { lack: undefined, tags: null, nodes: null };
 
 function timeOf({ scheduledAtMs, createdMs }: Pick<RunRow, 'scheduledAtMs' | 'createdMs'>): number {
   return scheduledAtMs ?? createdMs;
@@ -177,16 +183,16 @@ export function compare(before: readonly Finding[], after: readonly Finding[]): 
     const known = old.get(keyOf(finding));
     old.delete(keyOf(finding));
     const times = new Set(known?.timesMs);
-    const news = finding.timesMs.filter((atMs) => !times.has(atMs));
+    const newTimes = finding.timesMs.filter((atMs) => !times.has(atMs));
     const { count = 0, latestByMs: latestBeforeMs = 0 } = known ?? {};
     const isAsLate = Math.abs(finding.latestByMs - latestBeforeMs) <= LATER_SHARE * latestBeforeMs;
     return {
       ...finding,
-      timesMs: news.length === 0 ? finding.timesMs : news,
+      timesMs: newTimes.length === 0 ? finding.timesMs : newTimes,
       before: count,
       after: finding.count,
       latestBeforeMs,
-      isSame: count === finding.count && news.length === 0 && isAsLate,
+      isSame: count === finding.count && newTimes.length === 0 && isAsLate,
     };
   });
   const ended = [...old.values()].map((finding) => {

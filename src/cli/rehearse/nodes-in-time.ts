@@ -30,7 +30,7 @@ export interface NodesOptions {
 /** Matches the interval at which the dispatcher reviews executions on failed nodes. */
 const REVIEW_MS = 5_000;
 
-export class NodesInTime implements Dispatching<NodeGone> {
+export class SimulatedNodes implements Dispatching<NodeGone> {
   readonly isLeftToNext = false;
   readonly #options: NodesOptions;
   readonly #gone = new Set<string>();
@@ -47,7 +47,7 @@ export class NodesInTime implements Dispatching<NodeGone> {
   hear(event: StateEvent): void {
     if (event.type === 'assigned') this.#start(event.execution, event.node);
     else if (event.type === 'stopped') this.#end(event.execution, { outcome: 'cancelled' });
-    else if (event.type === 'session-closed') this.#giveUp(event.node);
+    else if (event.type === 'session-closed') this.#abandon(event.node);
   }
 
   take({ node }: NodeGone): void {
@@ -88,7 +88,7 @@ export class NodesInTime implements Dispatching<NodeGone> {
   }
 
   /** Abandons a failed node's executions, repeating until none is left. */
-  #giveUp(gone: string): void {
+  #abandon(gone: string): void {
     const { state, leader } = this.#options;
     const { roster, open } = leader.picture;
     const left = [...open].filter(([, { node }]) => node === gone);
@@ -98,7 +98,7 @@ export class NodesInTime implements Dispatching<NodeGone> {
       return abandonedFinish(state, { execution, session, node, present }, leader.nowMs) ?? [];
     });
     if (finishes.length > 0) this.#finish(finishes);
-    leader.after(REVIEW_MS, () => this.#giveUp(gone));
+    leader.after(REVIEW_MS, () => this.#abandon(gone));
   }
 
   #finish(finishes: readonly Finish[]): void {

@@ -5,13 +5,13 @@
  *   scheduler actor ──propose──► log ──apply──► events ──► scheduler actor ──► nodes in time ──propose──► …
  *                                                 └──────► findings
  */
-import { type Actor, type ActorRef, type Reply, UNREFUSED } from '../../actors/actor.ts';
+import { type Actor, type ActorRef, LARGE_MAILBOX, type Reply } from '../../actors/actor.ts';
 import { ActorSystem } from '../../actors/system.ts';
 import { CodedError } from '../../base/errors.ts';
 import { seededRandom } from '../../base/random.ts';
 import { noMetrics, silentLog } from '../../base/telemetry.ts';
 import type { Clock } from '../../base/time.ts';
-import { TimeLine } from '../../base/time-line.ts';
+import { VirtualTime } from '../../base/time-line.ts';
 import { type Job, shortJob } from '../../jobs/job.ts';
 import type { Pause } from '../../jobs/pause.ts';
 import type { SharedLimit } from '../../jobs/shared-limit.ts';
@@ -32,16 +32,16 @@ import type { ClusterSettings } from '../../scheduler/state/settings.ts';
 import { State } from '../../scheduler/state/state.ts';
 import { VolatileStorage } from '../../store/volatile-storage.ts';
 import { type Finding, Findings } from './findings.ts';
-import { type NodeGone, NodesInTime } from './nodes-in-time.ts';
+import { type NodeGone, SimulatedNodes } from './nodes-in-time.ts';
 
-export interface Script {
+export interface Scenario {
   readonly fromMs: number;
   readonly untilMs: number;
   readonly zones: Zones;
   readonly settings: ClusterSettings;
   /** Parents first. */
-  readonly jobs: readonly ScriptedJob[];
-  readonly nodes: readonly ScriptedNode[];
+  readonly jobs: readonly ScenarioJob[];
+  readonly nodes: readonly ScenarioNode[];
   readonly limits: readonly Pick<SharedLimit, 'name' | 'units' | 'rate'>[];
   readonly calendars: readonly { readonly name: string; readonly closed: readonly string[] }[];
   readonly tookMs: (job: Job, run: RunRow) => number;
@@ -49,14 +49,14 @@ export interface Script {
   readonly runsMax: number;
 }
 
-export interface ScriptedJob {
+export interface ScenarioJob {
   readonly job: Job;
   /** The anchor for interval schedules such as `@every 7m`. */
   readonly createdMs: number;
   readonly paused: Pause | null;
 }
 
-export interface ScriptedNode
+export interface ScenarioNode
   extends Pick<NodeRow, 'node' | 'name' | 'isServer' | 'tags' | 'slots' | 'version' | 'executors'> {
   readonly isDrained: boolean;
   /** When the node fails; absent if it never does. */
@@ -76,14 +76,14 @@ const PACE = { sweepMs: 24 * 3_600_000, lookMs: 10_000 };
 const CHANGED_ROWS_MAX = 20_000;
 const DOWN_MS = DEFAULT_TIMING.leaseMs + DEFAULT_TIMING.marginMs;
 
-export function rehearse(script: Script): Rehearsed {
-  const rehearsal = new Rehearsal(script);
+export function rehearse(scenario: Scenario): Rehearsed {
+  const rehearsal = new Rehearsal(scenario);
   return rehearsal.run();
 }
 
 class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
-  readonly #script: Script;
-  readonly #line = new TimeLine();
+  readonly #scenario: Scenario;
+  readonly #timeline = new VirtualTime();
   readonly #state: State;
   readonly #schedules: Schedules;
   readonly #scheduler: ActorRef<SchedulerMessage<NodeGone>, CompleteAnswer>;
@@ -91,16 +91,16 @@ class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
   #isFlushing = false;
   #calls = 0;
 
-  constructor(script: Script) {
-    this.#script = script;
-    const line = this.#line;
+  constructor(scenario: Scenario) {
+    this.#scenario = scenario;
+    const line = this.#timeline;
     const clock: Clock = {
-      now: () => script.fromMs + line.nowMs,
+      now: () => scenario.fromMs + line.nowMs,
       monotonic: () => line.nowMs,
       after: (delayMs, run) => line.add(delayMs, run),
     };
     this.#state = new State(new VolatileStorage((run) => void line.add(0, run)));
-    this.#schedules = new Schedules(script.zones, this.#state);
+    this.#schedules = new Schedules(scenario.zones, this.#state);
     const surroundings = { clock, log: silentLog, metrics: noMetrics };
     const system = new ActorSystem({
       ...surroundings,
@@ -113,27 +113,27 @@ class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
     });
     this.#scheduler = system.spawn({
       name: 'scheduler',
-      ...UNREFUSED,
+      ...LARGE_MAILBOX,
       create: createSchedulerActor<NodeGone>({
         state: this.#state,
         schedules: this.#schedules,
-        raft: system.spawn<RaftRequest, RaftAnswer>({ name: 'raft', ...UNREFUSED, create: () => this }),
+        raft: system.spawn<RaftRequest, RaftAnswer>({ name: 'raft', ...LARGE_MAILBOX, create: () => this }),
         time: new ClusterTime({ ...surroundings, node: '', voters: [] }),
         messenger: { address: 'nobody', send() {}, ask() {} },
         downMs: DOWN_MS,
-        genesis: { cluster: 'rehearsal', settings: script.settings },
+        genesis: { cluster: 'rehearsal', settings: scenario.settings },
         pace: PACE,
         dispatcher: (leader) => {
-          const { tookMs } = script;
-          return new NodesInTime({ state: this.#state, leader, tookMs, downMs: DOWN_MS });
+          const { tookMs } = scenario;
+          return new SimulatedNodes({ state: this.#state, leader, tookMs, downMs: DOWN_MS });
         },
       }),
     });
-    this.#findings = new Findings(this.#state, () => script.nodes);
+    this.#findings = new Findings(this.#state, () => scenario.nodes);
   }
 
   run(): Rehearsed {
-    const { fromMs, untilMs, nodes, jobs, runsMax } = this.#script;
+    const { fromMs, untilMs, nodes, jobs, runsMax } = this.#scenario;
     this.#setUp();
     this.#scheduler.send({ type: 'leading', isLeading: true, term: 1 });
     for (const { node, goneMs } of nodes) {
@@ -141,11 +141,11 @@ class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
         this.#at(goneMs, () => this.#scheduler.send({ type: 'from-node', message: { type: 'node-gone', node } }));
     }
     for (const { job, paused } of jobs) if (paused !== null) this.#at(paused.sinceMs, () => this.#pause(job, paused));
-    for (let next = this.#line.peek(); next !== undefined; next = this.#line.peek()) {
+    for (let next = this.#timeline.peek(); next !== undefined; next = this.#timeline.peek()) {
       if (fromMs + next.dueMs > untilMs || this.#findings.runs > runsMax) break;
-      this.#line.runNext();
+      this.#timeline.runNext();
     }
-    const endMs = this.#findings.runs > runsMax ? fromMs + this.#line.nowMs : untilMs;
+    const endMs = this.#findings.runs > runsMax ? fromMs + this.#timeline.nowMs : untilMs;
     return { findings: this.#findings.all(endMs), runs: this.#findings.runs, untilMs: endMs };
   }
 
@@ -174,7 +174,7 @@ class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
   }
 
   #setUp(): void {
-    const { fromMs: nowMs, settings, nodes, limits, calendars, jobs } = this.#script;
+    const { fromMs: nowMs, settings, nodes, limits, calendars, jobs } = this.#scenario;
     this.#apply({ type: 'genesis', nowMs, cluster: 'rehearsal', settings });
     this.#apply({ type: 'raise-level', nowMs, level: KNOWN_LEVEL, version: '' });
     for (const { node, name, isServer, tags, slots, version, executors, isDrained } of nodes) {
@@ -204,13 +204,13 @@ class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
   /** For a job created after the period starts, moves the anchor back by whole intervals. */
   #anchorOf(job: Job, putMs: number): number {
     const schedule = this.#schedules.of(job);
-    const tooLateMs = putMs - this.#script.fromMs;
+    const tooLateMs = putMs - this.#scenario.fromMs;
     if (schedule.type !== 'every' || tooLateMs <= 0) return putMs;
     return putMs - Math.ceil(tooLateMs / schedule.intervalMs) * schedule.intervalMs;
   }
 
   #pause({ name }: Job, { untilMs, reason }: Pause): void {
-    const nowMs = this.#script.fromMs + this.#line.nowMs;
+    const nowMs = this.#scenario.fromMs + this.#timeline.nowMs;
     this.#call({ type: 'set-pause', nowMs, of: { type: 'job', name }, pause: { untilMs, reason } });
   }
 
@@ -221,7 +221,7 @@ class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
   }
 
   #at(atMs: number, run: () => void): void {
-    this.#line.add(atMs - this.#script.fromMs - this.#line.nowMs, run);
+    this.#timeline.add(atMs - this.#scenario.fromMs - this.#timeline.nowMs, run);
   }
 }
 

@@ -1,23 +1,23 @@
 /** Settings for scheduled backups. */
 import { isS3 } from '../../backup/system-s3-store.ts';
-import { type Row, type SettingsOf, served } from './row.ts';
+import { forServers, type SettingDefinition, type SettingsOf } from './row.ts';
 import { duration, integer } from './text.ts';
 
 export const BACKUP_SETTINGS = {
   'backup-dir': {
     key: 'backupDir',
     placeholder: 'DIR',
-    standards: served(''),
+    standards: forServers(''),
     allowed: 'a directory, or s3://BUCKET/PREFIX',
     help: 'where the leader stores scheduled backups: a directory or s3://BUCKET/PREFIX; use the same value on all servers',
     meaning:
       'where the leader stores scheduled [backups](../backup.md): a directory that all servers share, or `s3://BUCKET/PREFIX`. Use the same value on all servers',
-    read: readPlace,
+    read: readLocation,
   },
   'backup-every': {
     key: 'backupEveryMs',
     placeholder: 'DURATION',
-    standards: served('24h'),
+    standards: forServers('24h'),
     allowed: 'a duration such as 24h, 1m to 8760h',
     help: 'interval between backups, aligned to midnight UTC',
     meaning:
@@ -27,17 +27,17 @@ export const BACKUP_SETTINGS = {
   'backup-keep': {
     key: 'backupKeep',
     placeholder: 'N',
-    standards: served('14'),
+    standards: forServers('14'),
     allowed: '1 to 10000',
     help: 'number of backups to keep; older ones are deleted',
     read: integer(1, 10_000),
   },
-} as const satisfies Record<string, Row>;
+} as const satisfies Record<string, SettingDefinition>;
 
 export type BackupSettings = SettingsOf<typeof BACKUP_SETTINGS>;
 
 /** Accepts a path or an S3 URL. Other URLs are rejected, because they would be mistaken for directories. */
-function readPlace(text: string): string | undefined {
+function readLocation(text: string): string | undefined {
   const place = text.trim();
   if (isS3(place)) return /^s3:\/\/[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](\/.*)?$/i.test(place) ? place : undefined;
   return /^[a-z][a-z0-9+.-]*:\/\//i.test(place) ? undefined : text;

@@ -4,10 +4,10 @@
  */
 import { availableParallelism, hostname } from 'node:os';
 import { isAbsolute, join } from 'node:path';
-import { CodedError, type Fault } from '../../base/errors.ts';
+import { CodedError, type ValidationError } from '../../base/errors.ts';
 import type { Zones } from '../../jobs/zone.ts';
 import { type NodeCommand, REQUIRED } from './row.ts';
-import { brokenRules } from './rules.ts';
+import { checkRules } from './rules.ts';
 import {
   DATA_DIRECTORY,
   HOST_NAME,
@@ -17,7 +17,7 @@ import {
   SETTINGS,
   type SettingName,
   type SettingRow,
-  SLOTS_PER_PROCESSOR,
+  SLOTS_PER_CPU,
   settingsFor,
   variableOf,
 } from './table.ts';
@@ -28,7 +28,7 @@ export interface ServerSettings extends NodeSettings {
 }
 
 /** The raw values from each source. */
-export interface Given {
+export interface SettingSources {
   readonly flags: Readonly<Record<string, string | readonly string[] | boolean | undefined>>;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly file: unknown;
@@ -39,9 +39,9 @@ export interface Given {
 }
 
 /** Throws `settings` with all validation errors. */
-export function readSettings(node: 'dev' | 'server', given: Given, zones: Zones): ServerSettings;
-export function readSettings(node: NodeCommand, given: Given, zones: Zones): NodeSettings;
-export function readSettings(node: NodeCommand, given: Given, zones: Zones): NodeSettings {
+export function readSettings(node: 'dev' | 'server', given: SettingSources, zones: Zones): ServerSettings;
+export function readSettings(node: NodeCommand, given: SettingSources, zones: Zones): NodeSettings;
+export function readSettings(node: NodeCommand, given: SettingSources, zones: Zones): NodeSettings {
   const { settings, faults } = checkSettings(node, given, zones);
   if (faults.length > 0) throw settingsError(faults);
   return settings as NodeSettings;
@@ -50,36 +50,41 @@ export function readSettings(node: NodeCommand, given: Given, zones: Zones): Nod
 /** Returns errors instead of throwing, for callers with further checks. Invalid settings are absent from the result. */
 export function checkSettings(
   node: NodeCommand,
-  given: Given,
+  given: SettingSources,
   zones: Zones,
-): { readonly settings: Partial<NodeSettings>; readonly faults: readonly Fault[] } {
+): { readonly settings: Partial<NodeSettings>; readonly faults: readonly ValidationError[] } {
   const faults = unknownKeys(node, given.file);
   const names = new Set<string>();
   const settings: Record<string, unknown> = { ...unusedSettings(node, zones), given: names };
   for (const [name, row, wanted] of settingsFor(node)) {
-    const own = ownValue(name, given) ?? aliasValue(row, given, zones);
-    const standard = standardHere(node, row, wanted, given);
+    const own = explicitValue(name, given) ?? aliasValue(row, given, zones);
+    const defaultValue = effectiveDefault(node, row, wanted, given);
     if (own !== undefined) names.add(name);
-    const isMissing = own === undefined || (own === '' && standard === REQUIRED);
-    const result = isMissing ? readStandard(name, row, standard, given, zones) : readOwn(name, row, own, zones);
+    const isMissing = own === undefined || (own === '' && defaultValue === REQUIRED);
+    const result = isMissing ? readDefault(name, row, defaultValue, given, zones) : readExplicit(name, row, own, zones);
     if (result.fault === undefined) settings[row.key] = result.value;
     else faults.push(result.fault);
   }
-  faults.push(...brokenRules(node, settings));
+  faults.push(...checkRules(node, settings));
   const { join: joined = [], natsPeers = [] }: Partial<NodeSettings> = settings;
   return { settings: { ...settings, natsPeers: joined.length > 0 ? joined : natsPeers }, faults };
 }
 
 /** Returns a setting's default, which can depend on other settings. */
-function standardHere(node: NodeCommand, { instead = [], joined }: SettingRow, wanted: string, given: Given): string {
-  const isGiven = (name: string): boolean => (ownValue(name, given) ?? '') !== '';
+function effectiveDefault(
+  node: NodeCommand,
+  { instead = [], joined }: SettingRow,
+  wanted: string,
+  given: SettingSources,
+): string {
+  const isGiven = (name: string): boolean => (explicitValue(name, given) ?? '') !== '';
   if (instead.some(isGiven)) return '';
   // An empty value may be an unset shell variable; using the default would start with an empty directory.
-  if (wanted === DATA_DIRECTORY && ownValue('data-dir', given) === '') return REQUIRED;
+  if (wanted === DATA_DIRECTORY && explicitValue('data-dir', given) === '') return REQUIRED;
   return node === 'server' && joined !== undefined && isGiven('join') ? joined : wanted;
 }
 
-export function settingsError(faults: readonly Fault[]): CodedError {
+export function settingsError(faults: readonly ValidationError[]): CodedError {
   const lines = faults.map(({ field, value, allowed, message }) => {
     const shown = value === undefined ? '' : `${JSON.stringify(value)} `;
     return `${field}: ${shown}${message}; allowed: ${allowed}`;
@@ -87,9 +92,14 @@ export function settingsError(faults: readonly Fault[]): CodedError {
   return new CodedError('settings', lines.join('\n'), { faults });
 }
 
-type Result = { readonly value: unknown; readonly fault?: undefined } | { readonly fault: Fault };
+type Result = { readonly value: unknown; readonly fault?: undefined } | { readonly fault: ValidationError };
 
-function readOwn(name: SettingName, row: SettingRow, own: string | readonly string[] | boolean, zones: Zones): Result {
+function readExplicit(
+  name: SettingName,
+  row: SettingRow,
+  own: string | readonly string[] | boolean,
+  zones: Zones,
+): Result {
   const text = typeof own === 'object' ? own.join('\n') : String(own);
   const value = row.read(text, zones);
   if (value !== undefined) return { value };
@@ -97,8 +107,14 @@ function readOwn(name: SettingName, row: SettingRow, own: string | readonly stri
   return { fault: { field: name, value: withoutCredentials(own), allowed: row.allowed, message } };
 }
 
-function readStandard(name: SettingName, row: SettingRow, standard: string, given: Given, zones: Zones): Result {
-  switch (standard) {
+function readDefault(
+  name: SettingName,
+  row: SettingRow,
+  defaultValue: string,
+  given: SettingSources,
+  zones: Zones,
+): Result {
+  switch (defaultValue) {
     case REQUIRED: {
       const message = `is required: set --${name} or ${variableOf(name)}`;
       return { fault: { field: name, value: undefined, allowed: row.allowed, message } };
@@ -113,28 +129,28 @@ function readStandard(name: SettingName, row: SettingRow, standard: string, give
     case DATA_DIRECTORY:
       return { value: dataDirectory(given) };
     case PROCESSORS:
-      return { value: SLOTS_PER_PROCESSOR * availableParallelism() };
+      return { value: SLOTS_PER_CPU * availableParallelism() };
     case '':
       return { value: row.none === undefined ? row.read('', zones) : row.none };
     default:
-      return { value: row.read(standard, zones) };
+      return { value: row.read(defaultValue, zones) };
   }
 }
 
 /** The conventional state directory for a systemd service, for root, or for the user. */
-function dataDirectory({ environment, isRoot = process.getuid?.() === 0 }: Given): string {
+function dataDirectory({ environment, isRoot = process.getuid?.() === 0 }: SettingSources): string {
   const { STATE_DIRECTORY = '', XDG_STATE_HOME = '', HOME = '' } = environment;
   if (STATE_DIRECTORY !== '') return STATE_DIRECTORY.replace(/:.*$/s, '');
   if (isRoot || !isAbsolute(HOME)) return '/var/lib/carillon';
   return join(isAbsolute(XDG_STATE_HOME) ? XDG_STATE_HOME : join(HOME, '.local/state'), 'carillon');
 }
 
-function ownValue(name: string, { flags, environment, file }: Given): Given['flags'][string] {
+function explicitValue(name: string, { flags, environment, file }: SettingSources): SettingSources['flags'][string] {
   return flags[name] ?? environment[variableOf(name)] ?? fileValue(file, name);
 }
 
 /** An invalid value is ignored, because the variable may be meant for another program. */
-function aliasValue({ alias, read }: SettingRow, { environment }: Given, zones: Zones): string | undefined {
+function aliasValue({ alias, read }: SettingRow, { environment }: SettingSources, zones: Zones): string | undefined {
   const text = alias === undefined ? undefined : environment[alias];
   return text === undefined || read(text, zones) === undefined ? undefined : text;
 }
@@ -143,15 +159,15 @@ function aliasValue({ alias, read }: SettingRow, { environment }: Given, zones: 
 function unusedSettings(node: NodeCommand, zones: Zones): Record<string, unknown> {
   const settings: Record<string, unknown> = {};
   for (const row of Object.values(SETTINGS) as SettingRow[]) {
-    const [standard = ''] = Object.values(row.standards);
+    const [defaultValue = ''] = Object.values(row.standards);
     if (row.standards[node] === undefined) {
-      settings[row.key] = standard === '' && row.none !== undefined ? row.none : row.read(standard, zones);
+      settings[row.key] = defaultValue === '' && row.none !== undefined ? row.none : row.read(defaultValue, zones);
     }
   }
   return settings;
 }
 
-function unknownKeys(node: NodeCommand, file: unknown): Fault[] {
+function unknownKeys(node: NodeCommand, file: unknown): ValidationError[] {
   if (file === undefined) return [];
   if (typeof file !== 'object' || file === null || Array.isArray(file)) {
     return [{ field: 'settings file', value: file, allowed: 'a JSON object', message: 'is not an object' }];

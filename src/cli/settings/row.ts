@@ -1,11 +1,11 @@
 /** The definition of one node setting, and helpers for writing the settings tables. */
 import type { Zones } from '../../jobs/zone.ts';
-import { readYesNo } from './text.ts';
+import { readBoolean } from './text.ts';
 
 /** Commands that run a node. */
 export type NodeCommand = 'dev' | 'server' | 'agent';
 
-export interface Row {
+export interface SettingDefinition {
   /** The property name in the parsed settings. */
   readonly key: string;
   readonly help: string;
@@ -37,42 +37,42 @@ export interface Row {
 /** Used in place of a default for a required setting. */
 export const REQUIRED = 'required';
 
-export function everywhere(standard: string): Row['standards'] {
-  return { dev: standard, server: standard, agent: standard };
+export function forAllNodes(defaultValue: string): SettingDefinition['standards'] {
+  return { dev: defaultValue, server: defaultValue, agent: defaultValue };
 }
 
 /** For `server` and `agent`, but not `dev`. */
-export function clustered(standard: string): Row['standards'] {
-  return { server: standard, agent: standard };
+export function forClusterNodes(defaultValue: string): SettingDefinition['standards'] {
+  return { server: defaultValue, agent: defaultValue };
 }
 
 /** For `dev` and `server`, but not `agent`. */
-export function served(standard: string): Row['standards'] {
-  return { dev: standard, server: standard };
+export function forServers(defaultValue: string): SettingDefinition['standards'] {
+  return { dev: defaultValue, server: defaultValue };
 }
 
 /** Defines a string setting, used verbatim. */
 export function text<const Key extends string>(
   key: Key,
   placeholder: string,
-  standards: Row['standards'],
-  words: Pick<Row, 'allowed' | 'help' | 'meaning'>,
+  standards: SettingDefinition['standards'],
+  texts: Pick<SettingDefinition, 'allowed' | 'help' | 'meaning'>,
 ) {
-  return { key, placeholder, standards, ...words, read: (given: string) => given };
+  return { key, placeholder, standards, ...texts, read: (given: string) => given };
 }
 
 export function flag<const Key extends string>(
   key: Key,
-  standards: Row['standards'],
-  words: Pick<Row, 'help' | 'meaning'>,
+  standards: SettingDefinition['standards'],
+  texts: Pick<SettingDefinition, 'help' | 'meaning'>,
 ) {
-  return { key, placeholder: '', standards, allowed: 'true or false', ...words, read: readYesNo };
+  return { key, placeholder: '', standards, allowed: 'true or false', ...texts, read: readBoolean };
 }
 
-export type SettingsOf<Table extends Readonly<Record<string, Row>>> = {
+export type SettingsOf<Table extends Readonly<Record<string, SettingDefinition>>> = {
   readonly [Name in keyof Table as Table[Name]['key']]: ValueOf<Table[Name]>;
 };
 
-type ValueOf<One extends Row> =
+type ValueOf<One extends SettingDefinition> =
   | Exclude<ReturnType<One['read']>, undefined>
   | (One extends { readonly none: null } ? null : never);

@@ -4,25 +4,25 @@
  */
 import { isLoopbackHost } from '../../api/doors/http-guard.ts';
 import { parseNatsAddress } from '../../api/doors/nats-address.ts';
-import type { Fault } from '../../base/errors.ts';
-import type { NatsDoor } from '../../cluster/nats-door.ts';
+import type { ValidationError } from '../../base/errors.ts';
+import type { NatsEndpoint } from '../../cluster/nats-door.ts';
 import type { NodeCommand } from './row.ts';
 import { type NodeSettings, SETTINGS } from './table.ts';
 
 /** Settings that failed to parse are absent, and violate no rule. */
-export function brokenRules(node: NodeCommand, settings: Partial<NodeSettings>): Fault[] {
+export function checkRules(node: NodeCommand, settings: Partial<NodeSettings>): ValidationError[] {
   return [
-    ...openHttp(settings),
-    ...unheard(settings),
-    ...oneNats(node, settings),
-    ...openNats(node, settings),
-    ...incompletePairs(settings),
-    ...ownTags(settings),
-    ...loneKey(settings),
+    ...checkHttpAuth(settings),
+    ...checkAdvertiseAddress(settings),
+    ...checkNatsMode(node, settings),
+    ...checkNatsAuth(node, settings),
+    ...checkPairs(settings),
+    ...checkReservedTags(settings),
+    ...checkOtherKey(settings),
   ];
 }
 
-function loneKey({ clusterKeyFile, otherClusterKeyFile = '' }: Partial<NodeSettings>): Fault[] {
+function checkOtherKey({ clusterKeyFile, otherClusterKeyFile = '' }: Partial<NodeSettings>): ValidationError[] {
   if (clusterKeyFile !== '' || otherClusterKeyFile === '') return [];
   const message = 'is required with other-cluster-key-file';
   return [
@@ -31,7 +31,7 @@ function loneKey({ clusterKeyFile, otherClusterKeyFile = '' }: Partial<NodeSetti
 }
 
 /** The `server` and `version` tags are set by the node and cannot be overridden. */
-function ownTags({ tags = {} }: Partial<NodeSettings>): Fault[] {
+function checkReservedTags({ tags = {} }: Partial<NodeSettings>): ValidationError[] {
   const own = ['server', 'version'].filter((name) => Object.hasOwn(tags, name));
   return own.map((name) => ({
     field: 'tag',
@@ -41,7 +41,7 @@ function ownTags({ tags = {} }: Partial<NodeSettings>): Fault[] {
   }));
 }
 
-function openHttp({ http, apiTokenFile, insecureNoAuth, join = [] }: Partial<NodeSettings>): Fault[] {
+function checkHttpAuth({ http, apiTokenFile, insecureNoAuth, join = [] }: Partial<NodeSettings>): ValidationError[] {
   if (http === undefined || http === null || isLoopbackHost(http.host)) return [];
   // With `join`, the token is derived from the cluster key.
   if (insecureNoAuth === true || apiTokenFile !== '' || join.length > 0) return [];
@@ -50,14 +50,14 @@ function openHttp({ http, apiTokenFile, insecureNoAuth, join = [] }: Partial<Nod
 }
 
 /** An agent can advertise an address only if it serves HTTP. */
-function unheard({ http, advertise }: Partial<NodeSettings>): Fault[] {
+function checkAdvertiseAddress({ http, advertise }: Partial<NodeSettings>): ValidationError[] {
   if (http !== null || advertise === undefined || advertise === null) return [];
   const message = 'is required with advertise-addr';
   return [{ field: 'http-addr', value: undefined, allowed: '--http-addr and --advertise-addr, or neither', message }];
 }
 
 /** A cluster uses either an external NATS or the one that its servers manage. */
-function oneNats(node: NodeCommand, settings: Partial<NodeSettings>): Fault[] {
+function checkNatsMode(node: NodeCommand, settings: Partial<NodeSettings>): ValidationError[] {
   const { join, natsUrl, natsPeers, natsUser = '', natsCreds = '', natsPasswordFile = '', clusterKeyFile } = settings;
   if (node === 'dev' || natsUrl === undefined || natsPeers === undefined || join === undefined) return [];
   const ways = { 'nats-url': natsUrl !== '', 'nats-peers': natsPeers.length > 0, join: join.length > 0 };
@@ -77,10 +77,10 @@ function oneNats(node: NodeCommand, settings: Partial<NodeSettings>): Fault[] {
   return [{ field: 'cluster-key-file', value: undefined, allowed: SETTINGS['cluster-key-file'].allowed, message }];
 }
 
-function openNats(node: NodeCommand, settings: Partial<NodeSettings>): Fault[] {
+function checkNatsAuth(node: NodeCommand, settings: Partial<NodeSettings>): ValidationError[] {
   const { natsUrl, natsCreds, natsUser, natsTlsCert, clusterKeyFile, insecureNoAuth } = settings;
   if (natsUrl === undefined || natsUrl === '') return [];
-  const faults: Fault[] = [];
+  const faults: ValidationError[] = [];
   const address = parseNatsAddress(natsUrl);
   const hasOwn = address.token !== undefined || address.user !== undefined;
   const kinds = [hasOwn, natsCreds !== '', natsUser !== ''].filter(Boolean).length;
@@ -107,7 +107,7 @@ function openNats(node: NodeCommand, settings: Partial<NodeSettings>): Fault[] {
   return faults;
 }
 
-function remoteServer({ servers }: NatsDoor): string | undefined {
+function remoteServer({ servers }: NatsEndpoint): string | undefined {
   return servers.find((server) => !isLoopbackHost(server.replace(/:[0-9]+$/, '')));
 }
 
@@ -117,7 +117,7 @@ const PAIRS = [
   ['http-tls-cert', 'httpTlsCert', 'http-tls-key', 'httpTlsKey'],
 ] as const;
 
-function incompletePairs(settings: Partial<NodeSettings>): Fault[] {
+function checkPairs(settings: Partial<NodeSettings>): ValidationError[] {
   return PAIRS.flatMap(([left, leftKey, right, rightKey]) => {
     const [hasLeft, hasRight] = [settings[leftKey] !== '', settings[rightKey] !== ''];
     if (hasLeft === hasRight || settings[leftKey] === undefined || settings[rightKey] === undefined) return [];

@@ -5,9 +5,18 @@
 import { LOG_LEVELS } from '../../base/pino-log.ts';
 import { unknownZone } from '../../jobs/zone-names.ts';
 import { BACKUP_SETTINGS } from './backup.ts';
-import { MESSAGE_SETTINGS } from './messages.ts';
+import { NOTIFICATION_SETTINGS } from './messages.ts';
 import { NATS_SETTINGS } from './nats.ts';
-import { clustered, everywhere, flag, type NodeCommand, type Row, type SettingsOf, served, text } from './row.ts';
+import {
+  flag,
+  forAllNodes,
+  forClusterNodes,
+  forServers,
+  type NodeCommand,
+  type SettingDefinition,
+  type SettingsOf,
+  text,
+} from './row.ts';
 import { TELEMETRY_SETTINGS } from './telemetry.ts';
 import { duration, integer, oneOf, readAddress, readName, readReachableAddress, readTags } from './text.ts';
 
@@ -17,10 +26,10 @@ export interface HttpAddress {
 }
 
 /** Most jobs wait for I/O rather than for a CPU. */
-export const SLOTS_PER_PROCESSOR = 16;
+export const SLOTS_PER_CPU = 16;
 
 /** Markers for computed defaults, shown in the help. The tests of released settings compare their text. */
-export const PROCESSORS = `${SLOTS_PER_PROCESSOR} × processors`;
+export const PROCESSORS = `${SLOTS_PER_CPU} × processors`;
 export const HOST_NAME = 'the short host name';
 export const DATA_DIRECTORY = '/var/lib/carillon, or ~/.local/state/carillon for other users than root';
 
@@ -61,7 +70,7 @@ export const SETTINGS = {
   'advertise-addr': {
     key: 'advertise',
     placeholder: 'HOST:PORT',
-    standards: everywhere(''),
+    standards: forAllNodes(''),
     allowed: 'host:port, for a node with HTTP',
     help: 'HTTP address to advertise in the member list; defaults to the listen address, or the host name if listening on all interfaces',
     meaning:
@@ -83,7 +92,7 @@ export const SETTINGS = {
   tag: {
     key: 'tags',
     placeholder: 'K=V',
-    standards: everywhere(''),
+    standards: forAllNodes(''),
     allowed: 'key=value, any number of times',
     isRepeatable: true,
     help: 'node tag (repeatable)',
@@ -94,7 +103,7 @@ export const SETTINGS = {
   slots: {
     key: 'slots',
     placeholder: 'N',
-    standards: everywhere(PROCESSORS),
+    standards: forAllNodes(PROCESSORS),
     allowed: '0 to 10000',
     help: 'maximum number of concurrent executions on this node; 0 runs no jobs',
     read: integer(0, 10_000),
@@ -112,37 +121,37 @@ export const SETTINGS = {
     none: null,
   },
   ...NATS_SETTINGS,
-  'cluster-key-file': text('clusterKeyFile', 'FILE', clustered(''), {
+  'cluster-key-file': text('clusterKeyFile', 'FILE', forClusterNodes(''), {
     allowed: 'a file of at least 16 bytes, the same on all nodes',
     help: 'file containing the cluster key, with which nodes authenticate each other',
     meaning:
       'file containing the cluster key, with which nodes authenticate each other. It may be any bytes; a trailing newline is ignored. The key also encrypts job secrets; `dev` uses `secrets.key` in its data directory for that',
   }),
-  'other-cluster-key-file': text('otherClusterKeyFile', 'FILE', clustered(''), {
+  'other-cluster-key-file': text('otherClusterKeyFile', 'FILE', forClusterNodes(''), {
     allowed: 'a file of at least 16 bytes, with --cluster-key-file',
     help: 'file containing a second cluster key to accept during key rotation',
     meaning: 'file containing a second cluster key to accept during [key rotation](../secrets.md#cluster-key-rotation)',
   }),
-  'api-token-file': text('apiTokenFile', 'FILE', everywhere(''), {
+  'api-token-file': text('apiTokenFile', 'FILE', forAllNodes(''), {
     allowed: 'a file of at least 16 visible ASCII characters',
     help: 'file containing the API token that HTTP clients must send',
     meaning:
       'file containing the API token that HTTP clients must send; a trailing newline is ignored. If unset, HTTP requires no token, except with `join`, where it requires the one that `carillon cluster token` prints',
   }),
-  'http-tls-cert': text('httpTlsCert', 'FILE', everywhere(''), {
+  'http-tls-cert': text('httpTlsCert', 'FILE', forAllNodes(''), {
     allowed: 'a PEM file, with --http-tls-key',
     help: 'TLS certificate; enables HTTPS',
     meaning:
       'TLS certificate, followed by any intermediate certificates; enables HTTPS. The certificate and key are reloaded when their files change',
   }),
-  'http-tls-key': text('httpTlsKey', 'FILE', everywhere(''), {
+  'http-tls-key': text('httpTlsKey', 'FILE', forAllNodes(''), {
     allowed: 'a PEM file, with --http-tls-cert',
     help: 'private key for --http-tls-cert',
   }),
   lease: {
     key: 'leaseMs',
     placeholder: 'DURATION',
-    standards: clustered('5s'),
+    standards: forClusterNodes('5s'),
     allowed: 'a duration such as 5s, 2s to 10m, the same on all nodes',
     help: 'a node starts jobs only if it has heard from the leader within this time',
     read: duration(2_000, 600_000),
@@ -168,7 +177,7 @@ export const SETTINGS = {
   'min-free-mib': {
     key: 'minFreeMib',
     placeholder: 'N',
-    standards: everywhere('100'),
+    standards: forAllNodes('100'),
     allowed: '0 (no minimum) to 100000000',
     help: 'minimum free disk space for the data directory, in MiB; below it new jobs are rejected, below half of it no job starts',
     meaning:
@@ -179,31 +188,31 @@ export const SETTINGS = {
   threads: {
     key: 'threads',
     placeholder: 'N',
-    standards: served('2'),
+    standards: forServers('2'),
     allowed: '1 or 2',
     help: 'set to 1 to run everything on the main thread, for debugging',
     meaning: '2 runs consensus on its own thread; 1 runs everything on the main thread, for debugging',
     read: integer(1, 2),
   },
-  'functions-dir': text('functionsDir', 'DIR', everywhere(''), {
+  'functions-dir': text('functionsDir', 'DIR', forAllNodes(''), {
     allowed: 'a directory',
     help: 'directory with the modules for function jobs; required to run them',
     meaning:
       'directory with the modules for function jobs; without it, they fail on this node. A changed module takes effect on the next run, but the files it imports do not: restart the node, or use a symlink and point it to a new directory for each version. For HTTPS, functions trust the CAs of Node.js and of the system',
   }),
-  'executors-dir': text('executorsDir', 'DIR', everywhere(''), {
+  'executors-dir': text('executorsDir', 'DIR', forAllNodes(''), {
     allowed: 'a directory',
     help: 'directory with the manifests of custom executors',
     meaning: 'directory with the manifests of [custom executors](../executors.md), read at start-up',
   }),
-  'inherit-env': flag('inheritEnv', everywhere('false'), {
+  'inherit-env': flag('inheritEnv', forAllNodes('false'), {
     help: "pass the node's entire environment to shell and function jobs",
     meaning: "pass the node's entire environment to shell and function jobs, including all `CARILLON_` variables",
   }),
   'job-nice': {
     key: 'jobNice',
     placeholder: 'N',
-    standards: everywhere('0'),
+    standards: forAllNodes('0'),
     allowed: '0 to 19',
     help: 'niceness of shell and function jobs; higher values give them lower CPU priority',
     meaning:
@@ -213,7 +222,7 @@ export const SETTINGS = {
   'log-level': {
     key: 'logLevel',
     placeholder: 'LEVEL',
-    standards: everywhere('info'),
+    standards: forAllNodes('info'),
     allowed: LOG_LEVELS.join(', '),
     isLive: true,
     help: 'minimum log level',
@@ -223,7 +232,7 @@ export const SETTINGS = {
   'default-zone': {
     key: 'defaultZone',
     placeholder: 'ZONE',
-    standards: served('UTC'),
+    standards: forServers('UTC'),
     allowed: 'an IANA time zone',
     help: 'default time zone for jobs; applies only when the cluster is created',
     read: (text, zones) => (unknownZone(zones, text) === undefined ? text : undefined),
@@ -232,7 +241,7 @@ export const SETTINGS = {
   'default-targets': {
     key: 'defaultTargets',
     placeholder: 'N',
-    standards: served('all'),
+    standards: forServers('all'),
     allowed: 'all, or 1 to 1000',
     help: 'default number of nodes that a job runs on; applies only when the cluster is created',
     read: (text) => oneOf(['all'])(text) ?? integer(1, 1_000)(text),
@@ -240,7 +249,7 @@ export const SETTINGS = {
   'keep-fires': {
     key: 'keepFiresMs',
     placeholder: 'DURATION',
-    standards: served('9600h'),
+    standards: forServers('9600h'),
     allowed: 'a duration such as 9600h, at least 1h',
     help: 'retention of schedule outcomes (9600h is 400 days); applies only when the cluster is created',
     read: duration(3_600_000, Number.MAX_SAFE_INTEGER),
@@ -248,13 +257,13 @@ export const SETTINGS = {
   'drain-timeout': {
     key: 'drainMs',
     placeholder: 'DURATION',
-    standards: everywhere('10s'),
+    standards: forAllNodes('10s'),
     allowed: 'a duration such as 10s, at most 3h',
     help: 'how long a graceful shutdown waits for running jobs',
     meaning: 'how long a graceful shutdown waits for running jobs; a second signal stops the node immediately',
     read: duration(0, 10_800_000),
   },
-  'survive-restarts': flag('surviveRestarts', clustered('false'), {
+  'survive-restarts': flag('surviveRestarts', forClusterNodes('false'), {
     help: 'keep shell jobs running while this node restarts after SIGTERM or a crash',
     meaning:
       'keep shell jobs running after SIGTERM or a crash, provided the node restarts within `restart-timeout`. See [keeping jobs running across restarts](../operations.md#keep-jobs-running-across-restarts)',
@@ -262,28 +271,28 @@ export const SETTINGS = {
   'restart-timeout': {
     key: 'restartMs',
     placeholder: 'DURATION',
-    standards: clustered('5m'),
+    standards: forClusterNodes('5m'),
     allowed: 'a duration such as 5m, 1s to 1d',
     help: 'with --survive-restarts: how long shell jobs keep running without their node',
     meaning:
       'with `survive-restarts`: how long shell jobs keep running without their node. They are then terminated, and marked `lost` after at least a minute',
     read: duration(1_000, 86_400_000),
   },
-  'insecure-no-auth': flag('insecureNoAuth', everywhere('false'), {
+  'insecure-no-auth': flag('insecureNoAuth', forAllNodes('false'), {
     help: 'allow non-loopback HTTP and NATS addresses without a token, credentials or cluster key',
     meaning:
       'allow HTTP on non-loopback addresses without a token (even with `join`), and a remote NATS without credentials or a cluster key',
   }),
   ...BACKUP_SETTINGS,
-  ...MESSAGE_SETTINGS,
-} as const satisfies Record<string, Row>;
+  ...NOTIFICATION_SETTINGS,
+} as const satisfies Record<string, SettingDefinition>;
 
 /** Settings that the running command does not accept have another command's default. */
 export type NodeSettings = SettingsOf<typeof SETTINGS> & {
   /** The names of the settings that were set explicitly. */
   readonly given: ReadonlySet<string>;
 };
-export type SettingRow = Row & { readonly key: Exclude<keyof NodeSettings, 'given'> };
+export type SettingRow = SettingDefinition & { readonly key: Exclude<keyof NodeSettings, 'given'> };
 
 export type SettingName = keyof typeof SETTINGS;
 
@@ -294,7 +303,7 @@ export function variableOf(name: string): string {
 /** Returns the settings that a command accepts, each with its default. */
 export function settingsFor(node: NodeCommand): readonly (readonly [SettingName, SettingRow, string])[] {
   return (Object.entries(SETTINGS) as [SettingName, SettingRow][]).flatMap(([name, row]) => {
-    const standard = row.standards[node];
-    return standard === undefined ? [] : [[name, row, standard] as const];
+    const defaultValue = row.standards[node];
+    return defaultValue === undefined ? [] : [[name, row, defaultValue] as const];
   });
 }

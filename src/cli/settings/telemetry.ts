@@ -1,12 +1,12 @@
 /** Settings for metrics and traces. Those that Dkron also has keep its names. */
-import { everywhere, flag, type Row, served } from './row.ts';
+import { flag, forAllNodes, forServers, type SettingDefinition } from './row.ts';
 import { integer, readDatadogTags, readReachableAddress, readWebAddress } from './text.ts';
 
 export const TELEMETRY_SETTINGS = {
   'job-metrics': {
     key: 'jobMetrics',
     placeholder: 'N',
-    standards: served('0'),
+    standards: forServers('0'),
     allowed: '0 to 10000',
     help: 'maximum number of jobs with per-job metrics, in name order; each adds three Prometheus series',
     read: integer(0, 10_000),
@@ -14,7 +14,7 @@ export const TELEMETRY_SETTINGS = {
   'statsd-addr': {
     key: 'statsd',
     placeholder: 'HOST:PORT',
-    standards: everywhere(''),
+    standards: forAllNodes(''),
     allowed: 'host:port of a StatsD server',
     help: 'StatsD server to send metrics to, over UDP every 10 s',
     meaning:
@@ -25,7 +25,7 @@ export const TELEMETRY_SETTINGS = {
   'dog-statsd-addr': {
     key: 'dogStatsd',
     placeholder: 'HOST:PORT',
-    standards: everywhere(''),
+    standards: forAllNodes(''),
     allowed: 'host:port of a Datadog agent',
     help: 'Datadog agent to send metrics to, over UDP every 10 s',
     meaning:
@@ -36,7 +36,7 @@ export const TELEMETRY_SETTINGS = {
   'dog-statsd-tags': {
     key: 'dogStatsdTags',
     placeholder: 'K:V',
-    standards: everywhere(''),
+    standards: forAllNodes(''),
     allowed: 'key:value, any number of times; without spaces, | or #',
     isRepeatable: true,
     help: 'tag to add to all Datadog metrics (repeatable)',
@@ -44,7 +44,7 @@ export const TELEMETRY_SETTINGS = {
       'tags to add to all Datadog metrics; comma-separated in the environment variable, a list in the settings file',
     read: readDatadogTags,
   },
-  'dkron-metrics': flag('dkronMetrics', everywhere('false'), {
+  'dkron-metrics': flag('dkronMetrics', forAllNodes('false'), {
     help: 'also export metrics under their Dkron names, for existing dashboards',
     meaning:
       'also export metrics under their Dkron names, for existing dashboards: `dkron_job_executions_succeeded_total` and `…_failed_total` on `/metrics`, for up to `job-metrics` jobs; `dkron.grpc.execution_done`, `set_job`, `get_job` and `delete_job` for StatsD',
@@ -52,7 +52,7 @@ export const TELEMETRY_SETTINGS = {
   'otel-endpoint': {
     key: 'otelEndpoint',
     placeholder: 'URL',
-    standards: everywhere(''),
+    standards: forAllNodes(''),
     allowed: 'an address that begins with http:// or https://, such as http://127.0.0.1:4318',
     help: 'OpenTelemetry collector for run traces (OTLP over HTTP)',
     meaning:
@@ -60,4 +60,4 @@ export const TELEMETRY_SETTINGS = {
     read: readWebAddress,
     alias: 'OTEL_EXPORTER_OTLP_ENDPOINT',
   },
-} as const satisfies Record<string, Row>;
+} as const satisfies Record<string, SettingDefinition>;

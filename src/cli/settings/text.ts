@@ -12,7 +12,7 @@ export function readName(text: string): string | undefined {
   return isNodeName(name) ? name : undefined;
 }
 
-export function readYesNo(text: string): boolean | undefined {
+export function readBoolean(text: string): boolean | undefined {
   const word = oneOf(['true', 'false'])(text);
   return word === undefined ? undefined : word === 'true';
 }

@@ -4,7 +4,7 @@
  * output. Client libraries therefore cannot harm the node, and are loaded only when a job needs them.
  */
 import { fileURLToPath } from 'node:url';
-import { faultsText } from '../../jobs/options/faults-text.ts';
+import { formatOptionErrors } from '../../jobs/options/faults-text.ts';
 import { readOptions } from '../../jobs/options/read-options.ts';
 import type { Task } from '../executor.ts';
 import { callParts, FunctionExecutor } from '../functions/function-executor.ts';
@@ -31,7 +31,7 @@ const THREAD_BYTES = 64 * 1024 * 1024;
 function callOf(task: Task): FunctionCall | string {
   const { scheduledAtMs, executor, config } = task;
   const read = readOptions(executor, config);
-  if (read.type === 'faults') return faultsText(executor, read.faults, task.masked);
+  if (read.type === 'faults') return formatOptionErrors(executor, read.faults, task.masked);
   const { timeout = null } = read.options as { readonly timeout?: number | null };
   const parts = callParts(task);
   const work: ClientWork = { executor, config, task: { ...parts, scheduledAtMs } };

@@ -16,8 +16,8 @@ import type { ClientContext } from './client-context.ts';
 import { clusterIn, clusterOf, labelsOf } from './container-labels.ts';
 import { copyOutput } from './container-output.ts';
 import { endAsReported } from './reported-end.ts';
-import { ContainerEngine, type EngineAnswer, messageIn, NoEngine } from './system-container-engine.ts';
-import { provideImage } from './system-container-image.ts';
+import { ContainerEngine, type EngineResponse, EngineUnreachable, messageIn } from './system-container-engine.ts';
+import { ensureImage } from './system-container-image.ts';
 import { followProgress, reportIn, reportPath } from './system-container-report.ts';
 import { prepareReport } from './system-container-tmp.ts';
 import { isDoneWithin } from './unless-ended.ts';
@@ -25,8 +25,8 @@ import { isDoneWithin } from './unless-ended.ts';
 type Options = OptionValues<typeof CONTAINER.options>;
 
 /** How long to wait for the engine to restart. Containers can survive that. */
-const AWAY_MS_MAX = 120_000;
-const AGAIN_MS = 1_000;
+const ENGINE_DOWN_MS_MAX = 120_000;
+const RETRY_MS = 1_000;
 const OUTPUT_END_MS = 5_000;
 
 export async function run(options: Options, context: ClientContext): Promise<unknown> {
@@ -35,7 +35,7 @@ export async function run(options: Options, context: ClientContext): Promise<unk
   // An earlier attempt whose node died may have left a container.
   const cluster = clusterOf(process.env);
   await engine.removeAll(labels.ofTarget, (found) => clusterIn(found) === cluster);
-  await provideImage(engine, options, process.env, context.log);
+  await ensureImage(engine, options, process.env, context.log);
   if (context.signal.aborted) throw new AttemptFailure('stopped');
   const id = await create(engine, options, context, labels.all);
   const graceSeconds = Math.max(0, Math.floor(context.task.graceMs / 1_000) - 1);
@@ -44,7 +44,7 @@ export async function run(options: Options, context: ClientContext): Promise<unk
   try {
     await prepareReport(engine, id, options.volumes, context);
     const output = await attach(engine, id, context);
-    mustBe(await engine.ask('POST', `/containers/${id}/start`), 'not started');
+    expectSuccess(await engine.ask('POST', `/containers/${id}/start`), 'not started');
     context.signal.addEventListener('abort', stop);
     if (context.signal.aborted) stop();
     const exitCode = await exitCodeOf(engine, id, context, output);
@@ -88,24 +88,24 @@ async function exitCodeOf(
   first: { readonly end: Promise<void> },
 ): Promise<number> {
   let output = first;
-  let awaySinceMs: number | undefined;
+  let downSinceMs: number | undefined;
   for (;;) {
     try {
-      if (awaySinceMs !== undefined) {
+      if (downSinceMs !== undefined) {
         output = await attach(engine, id, context);
         context.log('carillon: the container engine was unreachable, so some output may be missing');
-        awaySinceMs = undefined;
+        downSinceMs = undefined;
       }
-      const { body } = mustBe(await engine.ask('POST', `/containers/${id}/wait`), 'lost');
+      const { body } = expectSuccess(await engine.ask('POST', `/containers/${id}/wait`), 'lost');
       // If the container exited before reattaching, the stream never ends.
       if (output === first) await output.end;
       else await isDoneWithin(OUTPUT_END_MS, context.signal, output.end);
       return (JSON.parse(body) as { readonly StatusCode: number }).StatusCode;
     } catch (error) {
-      awaySinceMs ??= performance.now();
-      const isTooLong = performance.now() - awaySinceMs > AWAY_MS_MAX;
-      if (!(error instanceof NoEngine) || isTooLong || context.signal.aborted) throw error;
-      await pause(AGAIN_MS);
+      downSinceMs ??= performance.now();
+      const isTooLong = performance.now() - downSinceMs > ENGINE_DOWN_MS_MAX;
+      if (!(error instanceof EngineUnreachable) || isTooLong || context.signal.aborted) throw error;
+      await pause(RETRY_MS);
     }
   }
 }
@@ -123,7 +123,7 @@ async function create(
 ): Promise<string> {
   const { image, command, env, volumes, entrypoint, user, cwd, network, mem_limit: memory } = options;
   const { CARILLON_NODE_PID: _pid, ...variables } = taskEnvironment({ ...task, execution });
-  const answer = await engine.ask('POST', `/containers/create?name=carillon-${clusterOf(process.env)}-${execution}`, {
+  const response = await engine.ask('POST', `/containers/create?name=carillon-${clusterOf(process.env)}-${execution}`, {
     Image: image.trim(),
     Env: Object.entries({ ...variables, CARILLON_REPORT: reportPath(execution), ...env }).map(
       ([name, value]) => `${name}=${value}`,
@@ -141,13 +141,13 @@ async function create(
       ...(memory === null ? {} : { Memory: memory, MemorySwap: memory }),
     },
   });
-  const { Id: id, Warnings: warnings } = JSON.parse(mustBe(answer, 'not created').body) as Created;
+  const { Id: id, Warnings: warnings } = JSON.parse(expectSuccess(response, 'not created').body) as Created;
   // For example, a memory limit that the kernel cannot enforce. Other warnings are about the machine and would recur.
   for (const warning of warnings ?? []) if (/discarded/i.test(warning)) log(`container: ${warning}`);
   return id;
 }
 
-function mustBe(answer: EngineAnswer, reason: string): EngineAnswer {
-  if (answer.status >= 200 && answer.status < 300) return answer;
-  throw new AttemptFailure(reason, `container: ${messageIn(answer.body) ?? `status ${answer.status}`}`);
+function expectSuccess(response: EngineResponse, reason: string): EngineResponse {
+  if (response.status >= 200 && response.status < 300) return response;
+  throw new AttemptFailure(reason, `container: ${messageIn(response.body) ?? `status ${response.status}`}`);
 }

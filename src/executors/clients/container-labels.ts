@@ -4,10 +4,10 @@ import type { ClientContext } from './client-context.ts';
 type Labels = Readonly<Record<string, string>>;
 
 /** Environment variables that identify the node and its boot to the client host. */
-export const OWNER = 'CARILLON_CONTAINER_OWNER';
-export const LIFE = 'CARILLON_CONTAINER_LIFE';
+export const OWNER_VARIABLE = 'CARILLON_CONTAINER_OWNER';
+export const BOOT_VARIABLE = 'CARILLON_CONTAINER_LIFE';
 const NODE_LABEL = 'carillon.node';
-export const LIFE_LABEL = 'carillon.life';
+export const BOOT_LABEL = 'carillon.life';
 
 export interface ContainerLabels {
   readonly all: Labels;
@@ -17,11 +17,11 @@ export interface ContainerLabels {
 
 /** Clusters may share an engine and use the same run IDs. */
 export function clusterOf(environment: Readonly<Record<string, string | undefined>>): string {
-  return environment[OWNER]?.split('/')[0] ?? '';
+  return environment[OWNER_VARIABLE]?.split('/')[0] ?? '';
 }
 
 export function clusterIn(labels: Labels): string {
-  return clusterOf({ [OWNER]: labels[NODE_LABEL] });
+  return clusterOf({ [OWNER_VARIABLE]: labels[NODE_LABEL] });
 }
 
 export function labelsOf(
@@ -43,7 +43,7 @@ export function nodeLabels(environment: Readonly<Record<string, string | undefin
   readonly life: Labels;
 } {
   return {
-    node: { [NODE_LABEL]: environment[OWNER] ?? '' },
-    life: { [LIFE_LABEL]: environment[LIFE] ?? '' },
+    node: { [NODE_LABEL]: environment[OWNER_VARIABLE] ?? '' },
+    life: { [BOOT_LABEL]: environment[BOOT_VARIABLE] ?? '' },
   };
 }

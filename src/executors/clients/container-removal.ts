@@ -1,4 +1,4 @@
-import { LIFE_LABEL, nodeLabels, ofExecution } from './container-labels.ts';
+import { BOOT_LABEL, nodeLabels, ofExecution } from './container-labels.ts';
 import type { RemoteWorkOptions } from './remote-work-executor.ts';
 import { ContainerEngine } from './system-container-engine.ts';
 
@@ -7,7 +7,7 @@ export function containerRemoval(
   environment: Readonly<Record<string, string | undefined>>,
 ): Required<Pick<RemoteWorkOptions, 'remove' | 'removeOld'>> {
   const { node, life } = nodeLabels(environment);
-  const isOld = (labels: Readonly<Record<string, string>>): boolean => labels[LIFE_LABEL] !== life[LIFE_LABEL];
+  const isOld = (labels: Readonly<Record<string, string>>): boolean => labels[BOOT_LABEL] !== life[BOOT_LABEL];
   return {
     remove: async ({ execution }) =>
       ContainerEngine.find(environment).removeAll({ ...ofExecution(execution), ...node }),

@@ -1,38 +1,38 @@
 import { type DescMethod, type FileRegistry, fromBinary, fromJson, toBinary, toJson } from '@bufbuild/protobuf';
 import { Client, credentials, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { messageOf } from '../../base/errors.ts';
-import { trustedAuthorities } from '../../base/system-outgoing.ts';
+import { trustedCas } from '../../base/system-outgoing.ts';
 import { type GRPC, GRPC_CODES, type GrpcTarget } from '../../jobs/options/grpc-kind.ts';
 import type { Headers } from '../../jobs/options/http-options.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
 import type { ClientContext } from './client-context.ts';
-import { type AskReflection, describeService } from './grpc-reflection.ts';
+import { describeService, type QueryReflection } from './grpc-reflection.ts';
 
 type Options = OptionValues<typeof GRPC.options>;
 
 export async function run(options: Options, { signal, write, log, headers }: ClientContext): Promise<void> {
   const { url: target, expectCode } = options;
   const client = new Client(target.server, credentialsFor(target), {
-    'grpc.max_receive_message_length': ANSWER_BYTES_MAX,
+    'grpc.max_receive_message_length': RESPONSE_BYTES_MAX,
     'grpc.primary_user_agent': 'carillon',
   });
   const metadata = metadataOf(options.headers, headers);
   const call = (
     path: string,
     request: Uint8Array,
-    onAnswer: (answer: Uint8Array) => void,
-  ): Promise<ServiceError | null> => callOnce({ client, metadata, signal }, path, request, onAnswer);
+    onResponse: (response: Uint8Array) => void,
+  ): Promise<ServiceError | null> => callOnce({ client, metadata, signal }, path, request, onResponse);
   try {
     const { method, registry } = await findMethod(reflectionBy(call), target);
     const request = requestOf(method, registry, options.body);
-    const failure = await call(`/${target.service}/${target.method}`, request, (answer) => {
-      write(`${answerText(method, registry, answer)}\n`);
+    const failure = await call(`/${target.service}/${target.method}`, request, (response) => {
+      write(`${responseText(method, registry, response)}\n`);
     });
     // The library aborts at the first byte of an oversized response, but by then the server has handled the call.
-    const isTooLong = failure?.details.endsWith(` vs ${ANSWER_BYTES_MAX})`) === true;
+    const isTooLong = failure?.details.endsWith(` vs ${RESPONSE_BYTES_MAX})`) === true;
     const code = isTooLong ? status.OK : (failure?.code ?? status.OK);
-    if (isTooLong) log(`the answer is left out: it has more than ${ANSWER_BYTES_MAX} bytes`);
+    if (isTooLong) log(`the answer is left out: it has more than ${RESPONSE_BYTES_MAX} bytes`);
     else if (failure !== null) log(`status ${codeText(code)}: ${failure.details}`);
     if (code === expectCode) return;
     throw new AttemptFailure(`status ${codeText(code)}, expected ${codeText(expectCode)}`);
@@ -41,7 +41,11 @@ export async function run(options: Options, { signal, write, log, headers }: Cli
   }
 }
 
-type Call = (path: string, request: Uint8Array, onAnswer: (answer: Uint8Array) => void) => Promise<ServiceError | null>;
+type Call = (
+  path: string,
+  request: Uint8Array,
+  onResponse: (response: Uint8Array) => void,
+) => Promise<ServiceError | null>;
 
 interface Connection {
   readonly client: Client;
@@ -54,7 +58,7 @@ function callOnce(
   { client, metadata, signal }: Connection,
   path: string,
   request: Uint8Array,
-  onAnswer: (answer: Uint8Array) => void,
+  onResponse: (response: Uint8Array) => void,
 ): Promise<ServiceError | null> {
   return new Promise((resolve) => {
     const asIs = (bytes: Uint8Array): Buffer => Buffer.from(bytes);
@@ -65,7 +69,7 @@ function callOnce(
       signal.removeEventListener('abort', cancel);
       resolve(failure);
     };
-    call.on('data', onAnswer);
+    call.on('data', onResponse);
     call.on('error', (error) => end(error as ServiceError));
     call.on('end', () => end(null));
     call.write(request);
@@ -74,21 +78,21 @@ function callOnce(
 }
 
 /** Falls back to `v1alpha`, which servers used before 2023 and which Dkron queries. */
-function reflectionBy(call: Call): AskReflection {
+function reflectionBy(call: Call): QueryReflection {
   let versions = ['v1', 'v1alpha'];
   return async (question) => {
     for (const version of versions) {
-      let answer = new Uint8Array();
+      let response = new Uint8Array();
       const failure = await call(
         `/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`,
         question,
         (part) => {
-          answer = Uint8Array.from(part);
+          response = Uint8Array.from(part);
         },
       );
       if (failure === null) {
         versions = [version];
-        return answer;
+        return response;
       }
       if (failure.code === status.UNIMPLEMENTED) continue;
       const reason = failure.code === status.UNAVAILABLE ? 'no connection' : 'no reflection';
@@ -99,7 +103,7 @@ function reflectionBy(call: Call): AskReflection {
 }
 
 async function findMethod(
-  ask: AskReflection,
+  ask: QueryReflection,
   { server, service, method: name }: GrpcTarget,
 ): Promise<{ readonly method: DescMethod; readonly registry: FileRegistry }> {
   const registry = await describeService(ask, service);
@@ -121,9 +125,9 @@ function requestOf({ input }: DescMethod, registry: FileRegistry, body: string):
 }
 
 /** The call has succeeded, so an undecodable response (such as an `Any` of unknown type) is not a failure. */
-function answerText({ output }: DescMethod, registry: FileRegistry, answer: Uint8Array): string {
+function responseText({ output }: DescMethod, registry: FileRegistry, response: Uint8Array): string {
   try {
-    return JSON.stringify(toJson(output, fromBinary(output, answer), { registry }), null, 2);
+    return JSON.stringify(toJson(output, fromBinary(output, response), { registry }), null, 2);
   } catch (error) {
     return `the answer cannot be shown: ${messageOf(error)}`;
   }
@@ -140,7 +144,7 @@ function metadataOf(headers: Headers, own: ClientContext['headers']): Metadata {
 
 function credentialsFor({ isTls }: GrpcTarget): ReturnType<typeof credentials.createInsecure> {
   if (!isTls) return credentials.createInsecure();
-  return credentials.createSsl(Buffer.from(trustedAuthorities().certificates.join('\n')));
+  return credentials.createSsl(Buffer.from(trustedCas().certificates.join('\n')));
 }
 
 function codeText(code: number): string {
@@ -148,4 +152,4 @@ function codeText(code: number): string {
 }
 
 /** Bounds the thread's memory. Only the tail of a response is kept anyway. */
-const ANSWER_BYTES_MAX = 32 * 1024 * 1024;
+const RESPONSE_BYTES_MAX = 32 * 1024 * 1024;

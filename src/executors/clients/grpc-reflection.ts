@@ -4,24 +4,24 @@ import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { type DescriptorProto, type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 
 /** Sends one request to the reflection service and returns its response. */
-export type AskReflection = (question: Uint8Array) => Promise<Uint8Array>;
+export type QueryReflection = (question: Uint8Array) => Promise<Uint8Array>;
 
 /** Field numbers in `reflection.proto`, identical in v1 and v1alpha. */
 const FILE_BY_NAME = 3;
 const FILE_WITH_SYMBOL = 4;
-const ANSWERED_FILES = 4;
-const ANSWERED_ERROR = 7;
+const RESPONSE_FILES = 4;
+const RESPONSE_ERROR = 7;
 
 /** No realistic service needs more files. */
 const FILES_MAX = 1_000;
 
 /** Returns the service's file with all its imports, or undefined if the server does not know the service. */
-export async function describeService(ask: AskReflection, service: string): Promise<FileRegistry | undefined> {
+export async function describeService(query: QueryReflection, service: string): Promise<FileRegistry | undefined> {
   const files = new Map<string, FileDescriptorProto>();
   const add = async (field: number, text: string): Promise<boolean> => {
-    const answer = await ask(new BinaryWriter().tag(field, WireType.LengthDelimited).string(text).finish());
-    if (partsOf(answer, ANSWERED_ERROR).length > 0) return false;
-    for (const list of partsOf(answer, ANSWERED_FILES)) {
+    const response = await query(new BinaryWriter().tag(field, WireType.LengthDelimited).string(text).finish());
+    if (partsOf(response, RESPONSE_ERROR).length > 0) return false;
+    for (const list of partsOf(response, RESPONSE_FILES)) {
       for (const part of partsOf(list, 1)) {
         const file = fromBinary(FileDescriptorProtoSchema, part);
         file.messageType.forEach(nameInJson);

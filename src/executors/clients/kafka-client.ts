@@ -1,11 +1,11 @@
 import { compatibilityPartitioner, type ProduceResult, Producer, stringSerializers } from '@platformatic/kafka';
 import { messageOf } from '../../base/errors.ts';
-import { trustedAuthorities } from '../../base/system-outgoing.ts';
+import { trustedCas } from '../../base/system-outgoing.ts';
 import type { KAFKA } from '../../jobs/options/kafka-kind.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
 import type { ClientContext } from './client-context.ts';
-import { closedSoon, unlessEnded } from './unless-ended.ts';
+import { abortable, waitBrieflyForClose } from './unless-ended.ts';
 
 type Options = OptionValues<typeof KAFKA.options>;
 
@@ -16,11 +16,11 @@ export async function run(options: Options, { signal, log, headers }: ClientCont
   let isFound = false;
   try {
     const found = settled((done) => producer.metadata({ topics: [topic], autocreateTopics: true }, done));
-    await unlessEnded(signal, found, () => {});
+    await abortable(signal, found, () => {});
     isFound = true;
     const messages = [{ topic, value: message, headers, ...(key === '' ? {} : { key }) }];
     const sent = settled<ProduceResult>((done) => producer.send({ messages }, done));
-    const { offsets = [] } = (await unlessEnded(signal, sent, () => {})) ?? {};
+    const { offsets = [] } = (await abortable(signal, sent, () => {})) ?? {};
     const [{ partition, offset } = { partition: 0, offset: 0n }] = offsets;
     log(`stored in topic ${topic}, partition ${partition}, as message ${offset}`);
   } catch (error) {
@@ -29,7 +29,7 @@ export async function run(options: Options, { signal, log, headers }: ClientCont
     const texts = new Set(causes.map(messageOf));
     throw new AttemptFailure(reason, `kafka: ${brokerAddress.join(', ')}: ${[...texts].join('; ')}`);
   } finally {
-    await closedSoon(
+    await waitBrieflyForClose(
       signal,
       settled<void>((done) => producer.close(true, done)),
     );
@@ -60,7 +60,7 @@ function producerFor(options: Options): Producer<string, string, string, string>
     partitioner: compatibilityPartitioner,
     ...(tlsEnable
       ? {
-          tls: { rejectUnauthorized: !tlsInsecureSkipVerify, ca: trustedAuthorities().certificates },
+          tls: { rejectUnauthorized: !tlsInsecureSkipVerify, ca: trustedCas().certificates },
           tlsServerName: true,
         }
       : {}),

@@ -14,7 +14,7 @@ import type { ClientContext } from './client-context.ts';
 import { clusterOf } from './container-labels.ts';
 import { jobManifest, type KubernetesOptions } from './kubernetes-job.ts';
 import { REMOVAL, REMOVE_MS } from './remote-work-executor.ts';
-import { insist, KubernetesApi } from './system-kubernetes-api.ts';
+import { KubernetesApi, retryWhileUnavailable } from './system-kubernetes-api.ts';
 import { follow } from './system-kubernetes-follow.ts';
 import { AttemptJobs } from './system-kubernetes-jobs.ts';
 
@@ -32,7 +32,8 @@ export async function run(options: KubernetesOptions, given: ClientContext): Pro
       ? ((await jobs.takenOver(options)) ??
         (await jobs.create({ ...manifest, metadata: { ...manifest.metadata, namespace } })))
       : await jobs.begun();
-  const end = (): void => void insist(AbortSignal.timeout(task.graceMs), () => jobs.remove(name)).catch(() => {});
+  const end = (): void =>
+    void retryWhileUnavailable(AbortSignal.timeout(task.graceMs), () => jobs.remove(name)).catch(() => {});
   signal.addEventListener('abort', end);
   if (signal.aborted) end();
   try {

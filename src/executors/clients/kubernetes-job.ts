@@ -46,7 +46,7 @@ export function isOwn(labels: Labels = {}, { cluster, task }: JobContext): boole
 }
 
 /** Whether an earlier attempt's Job was created with the same options. */
-export function doesSame(labels: Labels = {}, options: KubernetesOptions): boolean {
+export function hasSameOptions(labels: Labels = {}, options: KubernetesOptions): boolean {
   return labels[WORK] === workLabel(options);
 }
 
@@ -65,7 +65,7 @@ function targetOf({ execution, task }: JobContext): string {
 
 /** Deterministic per attempt, so that a retried request cannot create a second Job. */
 export function nameOf({ cluster, execution, task }: JobContext): string {
-  return `${wordsFrom(task.job)}-${sha256Hex(`${cluster}/${execution}`).slice(0, 10)}`;
+  return `${slugOf(task.job)}-${sha256Hex(`${cluster}/${execution}`).slice(0, 10)}`;
 }
 
 export function jobManifest(
@@ -82,7 +82,7 @@ export function jobManifest(
   const template = fieldsIn(spec, 'template');
   const pod = fieldsIn(template, 'spec');
   const { generateName: _prefix, ...others } = metadata;
-  const whose = {
+  const ownerLabels = {
     [TARGET]: targetOf(context),
     [ATTEMPT]: String(context.task.attempt),
     [CLUSTER]: labelFrom(context.cluster),
@@ -93,7 +93,7 @@ export function jobManifest(
     metadata: {
       ...others,
       name: nameOf(context),
-      labels: { ...fieldsIn(metadata, 'labels'), ...whose, [WORK]: workLabel(options) },
+      labels: { ...fieldsIn(metadata, 'labels'), ...ownerLabels, [WORK]: workLabel(options) },
     },
     spec: {
       // Carillon handles retries itself.
@@ -102,7 +102,7 @@ export function jobManifest(
       ttlSecondsAfterFinished: KEPT_SECONDS,
       template: {
         ...template,
-        metadata: { ...podMetadata, labels: { ...fieldsIn(podMetadata, 'labels'), ...whose } },
+        metadata: { ...podMetadata, labels: { ...fieldsIn(podMetadata, 'labels'), ...ownerLabels } },
         spec: {
           restartPolicy: 'Never',
           terminationGracePeriodSeconds: Math.ceil(context.task.graceMs / 1_000),
@@ -138,7 +138,7 @@ function shortForm(
     ...(command.length === 0 ? {} : { command }),
     env: Object.entries({ ...variables, ...env }).map(([name, value]) => ({
       name,
-      value: Object.hasOwn(env, name) ? withVerbatim(value, secrets) : verbatim(value),
+      value: Object.hasOwn(env, name) ? escapeSecrets(value, secrets) : escapeVariables(value),
     })),
     ...(memory === null ? {} : { resources: { limits: { memory: String(memory) } } }),
   };
@@ -147,20 +147,20 @@ function shortForm(
 }
 
 /** Escapes `$`, because Kubernetes expands `$(NAME)` in values and reads `$$` as `$`. */
-function verbatim(text: string): string {
+function escapeVariables(text: string): string {
   return text.replaceAll('$', '$$$$');
 }
 
 /** Escapes only the secrets in a value, so that the user's own variable references still expand. */
-function withVerbatim(text: string, secrets: readonly string[]): string {
+function escapeSecrets(text: string, secrets: readonly string[]): string {
   const [longest, ...others] = secrets
     .filter((secret) => secret.includes('$'))
     .sort((left, right) => right.length - left.length);
   if (longest === undefined) return text;
   return text
     .split(longest)
-    .map((part) => withVerbatim(part, others))
-    .join(verbatim(longest));
+    .map((part) => escapeSecrets(part, others))
+    .join(escapeVariables(longest));
 }
 
 function readManifest(text: string, readYaml: (text: string) => unknown): Fields {
@@ -194,7 +194,7 @@ function fieldsIn(fields: Fields, name: string): Fields {
 }
 
 /** Kubernetes names allow fewer characters than job names. */
-function wordsFrom(job: string): string {
+function slugOf(job: string): string {
   return (
     job
       .replace(/[^a-z0-9]+/g, '-')

@@ -1,5 +1,5 @@
 import { messageOf } from '../../base/errors.ts';
-import { insist } from './system-kubernetes-api.ts';
+import { retryWhileUnavailable } from './system-kubernetes-api.ts';
 
 /** Streams a container's log, reconnecting as needed. */
 export class ContainerLog {
@@ -7,7 +7,7 @@ export class ContainerLog {
   readonly #open: (after: string) => AsyncIterable<string>;
   readonly #write: (text: string) => void;
   readonly #signal: AbortSignal;
-  #read: Place = { time: '', length: 0 };
+  #read: LogPosition = { time: '', length: 0 };
   #reading: Promise<void> | undefined;
   #isWhole = false;
 
@@ -23,7 +23,7 @@ export class ContainerLog {
    */
   async follow(isRunning: boolean): Promise<void> {
     if (this.#isWhole && !isRunning) return;
-    this.#reading ??= insist(this.#signal, () => this.#copy()).then(
+    this.#reading ??= retryWhileUnavailable(this.#signal, () => this.#copy()).then(
       () => {
         this.#reading = undefined;
         this.#isWhole = !isRunning;
@@ -46,7 +46,7 @@ export class ContainerLog {
 }
 
 /** A log position: `length` characters into the line with timestamp `time`. */
-interface Place {
+interface LogPosition {
   readonly time: string;
   readonly length: number;
 }
@@ -57,15 +57,15 @@ const TIME_LENGTH_MAX = 40;
 
 /** Strips timestamps from lines and skips the text up to `from`, which has already been read. */
 export class TimedLines {
-  readonly #from: Place;
-  place: Place;
+  readonly #from: LogPosition;
+  place: LogPosition;
   /** Characters of the current line that have already been read. */
   #known = 0;
   #isWithinLine = false;
   /** The buffered start of a line whose timestamp is incomplete. */
   #rest = '';
 
-  constructor(from: Place) {
+  constructor(from: LogPosition) {
     this.#from = from;
     this.place = from;
   }

@@ -84,7 +84,7 @@ function conditionOf({ status }: Job | Pod, type: string): Condition | undefined
 }
 
 /** The reasons that Kubernetes gives when a container exits by itself. */
-const BY_ITSELF = new Set(['', 'Error', 'Completed']);
+const EXIT_REASONS = new Set(['', 'Error', 'Completed']);
 
 function failureOf({ message = 'the Job has failed' }: Condition, pods: readonly Pod[]): JobEnd {
   const ends = pods.map(podFailure).filter((end) => end !== undefined);
@@ -97,13 +97,13 @@ function podFailure(pod: Pod): JobEnd | undefined {
   const failed = [...initContainerStatuses, ...containerStatuses].find(({ state }) => state?.terminated?.exitCode);
   const { exitCode = null, reason: why = '', message: said } = failed?.state?.terminated ?? {};
   const disruption = conditionOf(pod, 'DisruptionTarget');
-  const place = { pod: pod.metadata.name, ...(failed === undefined ? {} : { container: failed.name }) };
-  const end = (words: string): JobEnd => ({ outcome: 'failed', reason: words, exitCode, ...place });
+  const location = { pod: pod.metadata.name, ...(failed === undefined ? {} : { container: failed.name }) };
+  const end = (summary: string): JobEnd => ({ outcome: 'failed', reason: summary, exitCode, ...location });
   if (why === 'OOMKilled') return end('memory limit');
-  if (reason !== '') return end(inWords(reason, message));
-  if (disruption !== undefined) return end(inWords(disruption.reason, disruption.message));
+  if (reason !== '') return end(formatReason(reason, message));
+  if (disruption !== undefined) return end(formatReason(disruption.reason, disruption.message));
   if (exitCode === null) return undefined;
-  return end(BY_ITSELF.has(why) ? `exit status ${exitCode}` : inWords(why, said));
+  return end(EXIT_REASONS.has(why) ? `exit status ${exitCode}` : formatReason(why, said));
 }
 
 export interface Obstacle {
@@ -115,36 +115,40 @@ export interface Obstacle {
 }
 
 /** Normal waiting reasons during pod startup. */
-const USUAL = new Set(['', 'ContainerCreating', 'PodInitializing']);
-const HOPELESS = /^(InvalidImageName|ErrImageNeverPull)$/;
+const STARTUP_REASONS = new Set(['', 'ContainerCreating', 'PodInitializing']);
+const PERMANENT_REASONS = /^(InvalidImageName|ErrImageNeverPull)$/;
 /** Kubernetes keeps retrying and a registry may be down temporarily, so only these messages count as permanent. */
-const HOPELESS_WORDS = /not ?found|n't find|manifest unknown|not exist|denied|unauthorized|non-root|run as root/i;
+const PERMANENT_MESSAGES = /not ?found|n't find|manifest unknown|not exist|denied|unauthorized|non-root|run as root/i;
 
 /** Returns what is blocking the Job according to its status, or undefined if nothing is. */
 export function obstacleOf(job: Job | undefined, pods: readonly Pod[]): Obstacle | undefined {
   if (job === undefined) return undefined;
   const outside = (text: string): Obstacle => ({ text, isPermanent: false, isInPod: false });
   if (conditionOf(job, 'Suspended') !== undefined) return outside('the Job is suspended');
-  const pod = pods.find(({ metadata, status }) => metadata.deletionTimestamp === undefined && isOpen(status?.phase));
+  const pod = pods.find(
+    ({ metadata, status }) => metadata.deletionTimestamp === undefined && isActivePhase(status?.phase),
+  );
   const { initContainerStatuses: first = [], containerStatuses = [], conditions = [] } = pod?.status ?? {};
   const placed = conditions.find(({ type }) => type === 'PodScheduled');
-  if (placed?.status === 'False') return outside(inWords(placed.reason, placed.message));
-  const held = [...first, ...containerStatuses].find(({ state }) => !USUAL.has(state?.waiting?.reason ?? ''));
-  if (held === undefined) return undefined;
-  const { reason = '', message = '' } = held.state?.waiting ?? {};
-  const text = `container ${held.name}: ${inWords(reason, message)}`;
+  if (placed?.status === 'False') return outside(formatReason(placed.reason, placed.message));
+  const blocked = [...first, ...containerStatuses].find(
+    ({ state }) => !STARTUP_REASONS.has(state?.waiting?.reason ?? ''),
+  );
+  if (blocked === undefined) return undefined;
+  const { reason = '', message = '' } = blocked.state?.waiting ?? {};
+  const text = `container ${blocked.name}: ${formatReason(reason, message)}`;
   // Sidecars may wait while the work continues, and restarts are governed by the manifest.
-  const isBeside = !first.includes(held) && held.name !== workOf(job);
-  if (isBeside || reason === 'CrashLoopBackOff') return outside(text);
-  return { text, isPermanent: HOPELESS.test(reason) || HOPELESS_WORDS.test(message), isInPod: true };
+  const isSidecar = !first.includes(blocked) && blocked.name !== mainContainerOf(job);
+  if (isSidecar || reason === 'CrashLoopBackOff') return outside(text);
+  return { text, isPermanent: PERMANENT_REASONS.test(reason) || PERMANENT_MESSAGES.test(message), isInPod: true };
 }
 
-export function hasBegun({ state }: Container): boolean {
+export function hasStarted({ state }: Container): boolean {
   return state?.running !== undefined || state?.terminated !== undefined;
 }
 
 /** Returns the name of the first container, which does the work. */
-export function workOf({ spec }: Job): string {
+export function mainContainerOf({ spec }: Job): string {
   return spec.template.spec.containers[0]?.name ?? '';
 }
 
@@ -156,14 +160,14 @@ export function reportOf(job: Job | undefined, pods: readonly Pod[]): string {
   return ends.at(-1)?.state?.terminated?.message ?? '';
 }
 
-export function isOpen(phase = 'Pending'): boolean {
+export function isActivePhase(phase = 'Pending'): boolean {
   return phase !== 'Succeeded' && phase !== 'Failed';
 }
 
 /** Reasons are stored in the replicated state, so keep them short. */
-const WORDS_MAX = 300;
+const REASON_LENGTH_MAX = 300;
 
-export function inWords(reason = '', message = ''): string {
-  const words = [reason, message.trim()].filter(Boolean).join(': ');
-  return words.length > WORDS_MAX ? `${words.slice(0, WORDS_MAX)}…` : words;
+export function formatReason(reason = '', message = ''): string {
+  const summary = [reason, message.trim()].filter(Boolean).join(': ');
+  return summary.length > REASON_LENGTH_MAX ? `${summary.slice(0, REASON_LENGTH_MAX)}…` : summary;
 }

@@ -13,7 +13,7 @@ import type { OptionValues } from '../../jobs/options/option.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
 import type { ClientContext } from './client-context.ts';
 import { store } from './nats-jetstream.ts';
-import { unlessEnded } from './unless-ended.ts';
+import { abortable } from './unless-ended.ts';
 
 type Options = OptionValues<typeof NATS.options>;
 
@@ -69,32 +69,33 @@ async function publish(
 }
 
 async function request(connection: NatsConnection, options: Options, { write, headers }: ClientContext) {
-  const answer = await ask(connection, options, `nobody answers requests to ${options.subject}`, headers);
-  write(answer.string());
+  const response = await sendRequest(connection, options, `nobody answers requests to ${options.subject}`, headers);
+  write(response.string());
   // The standard error headers of NATS services.
-  const code = answer.headers?.get('Nats-Service-Error-Code') ?? '';
+  const code = response.headers?.get('Nats-Service-Error-Code') ?? '';
   if (code === '') return;
-  const text = answer.headers?.get('Nats-Service-Error') ?? '';
+  const text = response.headers?.get('Nats-Service-Error') ?? '';
   throw new AttemptFailure(`error ${code}`, `nats: ${options.subject} answered with error ${code}: ${text}`);
 }
 
 async function jetstream(connection: NatsConnection, options: Options, context: ClientContext) {
   const { subject, timeout } = options;
-  const send = (headers: ClientContext['headers']) => ask(connection, options, `no stream stores ${subject}`, headers);
+  const send = (headers: ClientContext['headers']) =>
+    sendRequest(connection, options, `no stream stores ${subject}`, headers);
   await store(connection, { subject, timeout, send }, context);
 }
 
-async function ask(
+async function sendRequest(
   connection: NatsConnection,
   { subject, message, timeout }: Options,
-  nobody: string,
+  noRespondersText: string,
   headers: ClientContext['headers'],
 ): Promise<Msg> {
   try {
     return await connection.request(subject, message, { timeout, ...withHeaders(headers) });
   } catch (error) {
     const isAlone = error instanceof NoRespondersError || (error as Error).cause instanceof NoRespondersError;
-    if (isAlone) throw new AttemptFailure('no answer', `nats: ${nobody}`);
+    if (isAlone) throw new AttemptFailure('no answer', `nats: ${noRespondersText}`);
     throw error;
   }
 }
@@ -106,10 +107,10 @@ function withHeaders(own: ClientContext['headers']): { readonly headers?: MsgHdr
 }
 
 async function open({ url, userName, password }: Options, { task, signal }: ClientContext): Promise<NatsConnection> {
-  const isNamed = url.user !== undefined || url.token !== undefined || userName === '';
-  const door = isNamed ? url : { ...url, user: userName, password };
+  const hasCredentials = url.user !== undefined || url.token !== undefined || userName === '';
+  const endpoint = hasCredentials ? url : { ...url, user: userName, password };
   try {
-    return await unlessEnded(signal, dialNats(door, `carillon job ${task.job}`, signal), (late) => late.close());
+    return await abortable(signal, dialNats(endpoint, `carillon job ${task.job}`, signal), (late) => late.close());
   } catch (error) {
     throw new AttemptFailure('no connection', `nats: ${url.servers.join(', ')}: ${messageOf(error)}`);
   }

@@ -17,7 +17,7 @@ export interface Storing {
 }
 
 /** Timeout for each JetStream API request. */
-const ANSWER_MS_MAX = 5_000;
+const API_TIMEOUT_MS = 5_000;
 /** Only this many of the newest messages are searched, to bound the time taken. */
 const SEARCHED_MAX = 100_000;
 /** Search timeout. Messages from a stream in another account may never arrive. */
@@ -55,7 +55,7 @@ async function findStored(
   const ask = async <Answer>(what: string, request: object = {}): Promise<Answer & Stored> => {
     const answer = jsonOf<Answer & Stored>(
       await connection.request(`$JS.API.${what}`, JSON.stringify(request), {
-        timeout: Math.min(timeout, ANSWER_MS_MAX),
+        timeout: Math.min(timeout, API_TIMEOUT_MS),
       }),
     );
     if (answer.error !== undefined) throw new Error(answer.error.description);
@@ -85,7 +85,7 @@ async function findStored(
     });
     if (count === 0) return null;
     for await (const { headers, reply = '' } of found) {
-      const { seq, pending } = placeOf(reply);
+      const { seq, pending } = parseAckSubject(reply);
       if (headers?.get(ID) === messageId) return { stream, seq };
       if (pending === 0) return null;
     }
@@ -104,10 +104,10 @@ async function findStored(
  * Parses `$JS.ACK.<stream>.<consumer>.<deliveries>.<seq>.<own seq>.<time>.<pending>`. Newer servers insert the domain
  * and account before the stream.
  */
-function placeOf(reply: string): { readonly seq: number; readonly pending: number } {
-  const words = reply.split('.');
-  const at = words.length > 9 ? 4 : 2;
-  return { seq: Number(words[at + 3]), pending: Number(words[at + 6]) };
+function parseAckSubject(reply: string): { readonly seq: number; readonly pending: number } {
+  const tokens = reply.split('.');
+  const at = tokens.length > 9 ? 4 : 2;
+  return { seq: Number(tokens[at + 3]), pending: Number(tokens[at + 6]) };
 }
 
 function jsonOf<Answer>(answer: Msg): Answer {

@@ -1,12 +1,12 @@
 import { type ChannelModel, type ConfirmChannel, connect, credentials } from 'amqplib';
 import { messageOf } from '../../base/errors.ts';
 import { percentDecoded } from '../../base/percent-text.ts';
-import { ADDRESS_MS, trustedAuthorities } from '../../base/system-outgoing.ts';
+import { CONNECT_ATTEMPT_MS, trustedCas } from '../../base/system-outgoing.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
 import type { RABBITMQ } from '../../jobs/options/rabbitmq-kind.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
 import type { ClientContext } from './client-context.ts';
-import { closedSoon, unlessEnded } from './unless-ended.ts';
+import { abortable, waitBrieflyForClose } from './unless-ended.ts';
 
 type Options = OptionValues<typeof RABBITMQ.options>;
 
@@ -30,14 +30,14 @@ async function send(options: Options, context: ClientContext): Promise<void> {
   const { signal, log } = context;
   const connection = await open(options, context);
   let refusal: unknown;
-  let breach: unknown;
+  let connectionError: unknown;
   let isPublished = false;
   connection.on('error', (error) => {
-    breach = error;
+    connectionError = error;
   });
   connection.on('blocked', (reason: string) => log(`the server takes no messages now: ${reason}`));
   const work = async (): Promise<void> => {
-    await askForRoom(connection, context);
+    await waitUntilUnblocked(connection, context);
     const channel = await connection.createConfirmChannel();
     channel.on('error', (error) => {
       refusal = error;
@@ -48,14 +48,17 @@ async function send(options: Options, context: ClientContext): Promise<void> {
     await publish(channel, options, context);
   };
   try {
-    await unlessEnded(signal, work(), () => {});
+    await abortable(signal, work(), () => {});
   } catch (error) {
     if (error instanceof AttemptFailure) throw error;
     const reason = isPublished && refusal === undefined ? 'not confirmed' : 'not sent';
-    throw new AttemptFailure(reason, `rabbitmq: ${placeOf(options)}: ${messageOf(refusal ?? breach ?? error)}`);
+    throw new AttemptFailure(
+      reason,
+      `rabbitmq: ${describeServer(options)}: ${messageOf(refusal ?? connectionError ?? error)}`,
+    );
   } finally {
     // The library drops an unresponsive server once it misses heartbeats.
-    await closedSoon(signal, connection.close());
+    await waitBrieflyForClose(signal, connection.close());
   }
 }
 
@@ -63,7 +66,7 @@ async function send(options: Options, context: ClientContext): Promise<void> {
  * Waits out a memory or disk alarm. During an alarm, the server stops reading a connection at its first publish and
  * stores the buffered messages later, possibly long after the attempt has ended. So publish an unroutable probe first.
  */
-async function askForRoom(connection: ChannelModel, { execution }: ClientContext): Promise<void> {
+async function waitUntilUnblocked(connection: ChannelModel, { execution }: ClientContext): Promise<void> {
   const channel = await connection.createChannel();
   // The user may lack permission for the default exchange, but the server has still read the probe.
   channel.on('error', () => {});
@@ -102,13 +105,13 @@ async function publish(channel: ConfirmChannel, options: Options, context: Clien
   await channel.waitForConfirms();
   if (isReturned && exchange === '') {
     const remedy = 'make it, or set queue.create to true';
-    throw new AttemptFailure('no queue', `rabbitmq: ${placeOf(options)}: there is no queue ${queue}: ${remedy}`);
+    throw new AttemptFailure('no queue', `rabbitmq: ${describeServer(options)}: there is no queue ${queue}: ${remedy}`);
   }
-  const nobody = `exchange ${exchange} has no queue for ${queue}, so nobody receives the message`;
+  const unroutable = `exchange ${exchange} has no queue for ${queue}, so nobody receives the message`;
   if (isReturned && options['message.mandatory'])
-    throw new AttemptFailure('no queue', `rabbitmq: ${placeOf(options)}: ${nobody}: bind a queue`);
+    throw new AttemptFailure('no queue', `rabbitmq: ${describeServer(options)}: ${unroutable}: bind a queue`);
   log(`published ${body.length} bytes to ${exchange === '' ? `queue ${queue}` : `exchange ${exchange} by ${queue}`}`);
-  if (isReturned) log(`${nobody}; with message.mandatory such a run fails`);
+  if (isReturned) log(`${unroutable}; with message.mandatory such a run fails`);
 }
 
 function bodyOf(options: Options): Buffer {
@@ -118,27 +121,29 @@ function bodyOf(options: Options): Buffer {
 
 async function open(options: Options, { task, signal }: ClientContext): Promise<ChannelModel> {
   const { url } = options;
-  const isNamed = url.username + url.password !== '';
+  const hasCredentials = url.username + url.password !== '';
   const settings = {
     timeout: CONNECT_MS,
-    autoSelectFamilyAttemptTimeout: ADDRESS_MS,
+    autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS,
     clientProperties: { connection_name: `carillon job ${task.job}` },
     // The library's own URL parsing corrupts non-ASCII characters.
-    ...(isNamed ? { credentials: credentials.plain(percentDecoded(url.username), percentDecoded(url.password)) } : {}),
-    ...(url.protocol === 'amqps:' ? { ca: trustedAuthorities().certificates } : {}),
+    ...(hasCredentials
+      ? { credentials: credentials.plain(percentDecoded(url.username), percentDecoded(url.password)) }
+      : {}),
+    ...(url.protocol === 'amqps:' ? { ca: trustedCas().certificates } : {}),
   };
   try {
-    return await unlessEnded(signal, connect(url.href, settings), (late) => late.close());
+    return await abortable(signal, connect(url.href, settings), (late) => late.close());
   } catch (error) {
     // The library does not expose the server's reason.
     const isHostRefused = messageOf(error).includes('got <ConnectionClose');
     const why = isHostRefused ? 'there is no such virtual host, or the user may not use it' : messageOf(error);
-    throw new AttemptFailure('no connection', `rabbitmq: ${placeOf(options)}: ${why}`);
+    throw new AttemptFailure('no connection', `rabbitmq: ${describeServer(options)}: ${why}`);
   }
 }
 
 /** Includes the virtual host, because each has its own queues and exchanges. */
-function placeOf({ url }: Options): string {
+function describeServer({ url }: Options): string {
   return `${url.host}, virtual host ${percentDecoded(url.pathname.slice(1)) || '/'}`;
 }
 

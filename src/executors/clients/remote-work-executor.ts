@@ -1,6 +1,6 @@
 import { SystemClock } from '../../base/system-clock.ts';
 import { endingOf, MEMORY_STOP } from '../endings.ts';
-import type { Ending, Executor, OutputPart, PartWanted, ResumedRun, Task } from '../executor.ts';
+import type { Ending, Executor, OutputPart, OutputRange, ResumedRun, Task } from '../executor.ts';
 import { Tail } from '../tail.ts';
 
 export interface RemoteWorkOptions {
@@ -33,7 +33,7 @@ interface Running {
 }
 
 /** Endings caused by a client failure, which reveal nothing about the remote work. */
-const CLIENT_FAULTS = new Set(['run host died', 'run host replaced', 'thread failed']);
+const CLIENT_FAILURES = new Set(['run host died', 'run host replaced', 'thread failed']);
 const FOLLOWS_MAX = 3;
 
 /** An executor for remote work that outlives its client. An attempt does not end until the work itself has. */
@@ -64,7 +64,7 @@ export class RemoteWorkExecutor implements Executor {
     queueMicrotask(() => this.#end(execution, endingOf(tail, { outcome: 'cancelled', reason: '' })));
   }
 
-  read(wanted: PartWanted, answer: (part: OutputPart | null) => void): void {
+  read(wanted: OutputRange, answer: (part: OutputPart | null) => void): void {
     const { clients } = this.#options;
     if (clients.read === undefined) answer(null);
     else clients.read(wanted, answer);
@@ -104,7 +104,7 @@ export class RemoteWorkExecutor implements Executor {
     this.#options.clients.start(task, (ending) => {
       // Detached: the node's next boot resumes it.
       if (!this.#running.has(execution)) return;
-      if (this.livesElsewhere && !this.#isLeaving && follows > 0 && CLIENT_FAULTS.has(ending.reason))
+      if (this.livesElsewhere && !this.#isLeaving && follows > 0 && CLIENT_FAILURES.has(ending.reason))
         return this.#call({ begunAtMs, ...task }, begunAtMs, follows - 1);
       // An exit code means that the work exited by itself, unless the client was killed for using too much memory.
       const hasEnded = ending.exitCode !== null && ending.reason !== MEMORY_STOP.reason;

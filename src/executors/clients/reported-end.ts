@@ -1,7 +1,7 @@
 /** Applies a report file, as written by shell jobs, to the outcome of remote work. */
 import { AttemptFailure } from '../attempt-failure.ts';
 import { readReport, reportedEnd } from '../report-text.ts';
-import { WrittenResult } from '../result-limits.ts';
+import { RawJsonResult } from '../result-limits.ts';
 
 /** Returns the reported result, or throws `failure` amended with the reported error and retry delay. */
 export function endAsReported(
@@ -11,7 +11,7 @@ export function endAsReported(
 ): unknown {
   const { said, note } = reportedEnd(readReport(text), failure === undefined);
   if (note !== '') write(note);
-  if (failure === undefined) return said.result == null ? undefined : new WrittenResult(said.result);
+  if (failure === undefined) return said.result == null ? undefined : new RawJsonResult(said.result);
   const { reason, message, exitCode, how, retryInMs } = failure;
   throw new AttemptFailure(
     said.reason ?? reason,

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { messageOf } from '../../base/errors.ts';
 import { http } from '../../base/system-http.ts';
-import { PROBE_MS } from '../../base/system-outgoing.ts';
+import { KEEP_ALIVE_PROBE_MS } from '../../base/system-outgoing.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -21,7 +21,7 @@ export interface EngineAddress {
   readonly certificates?: string;
 }
 
-export interface EngineAnswer {
+export interface EngineResponse {
   readonly status: number;
   readonly body: string;
 }
@@ -32,12 +32,12 @@ export interface EngineAnswer {
  */
 const API_MINOR = 55;
 /** Maximum response size. A container list with labels is far smaller. */
-const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
+const RESPONSE_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Finds the engine as `docker` does, then tries Podman's sockets. Returns undefined if there is none. */
 export function findEngine(
   environment: Environment,
-  isThere: (path: string) => boolean = existsSync,
+  exists: (path: string) => boolean = existsSync,
 ): EngineAddress | undefined {
   const {
     DOCKER_HOST: host = '',
@@ -48,10 +48,10 @@ export function findEngine(
   const { DOCKER_CERT_PATH: certificates = join(home, '.docker') } = environment;
   if (host !== '') {
     const address = readAddress(host, tls === '' ? undefined : certificates);
-    return address?.socketPath === undefined || isThere(address.socketPath) ? address : undefined;
+    return address?.socketPath === undefined || exists(address.socketPath) ? address : undefined;
   }
   const own = runtime === undefined ? [] : [join(runtime, 'docker.sock'), join(runtime, 'podman/podman.sock')];
-  const socketPath = ['/var/run/docker.sock', '/run/podman/podman.sock', ...own].find(isThere);
+  const socketPath = ['/var/run/docker.sock', '/run/podman/podman.sock', ...own].find(exists);
   return socketPath === undefined ? undefined : { text: socketPath, socketPath };
 }
 
@@ -70,7 +70,7 @@ function readAddress(text: string, certificates: string | undefined): EngineAddr
 }
 
 /** The engine is unreachable. Its containers may still be running. */
-export class NoEngine extends AttemptFailure {}
+export class EngineUnreachable extends AttemptFailure {}
 
 /** Extracts the message from an error response. */
 export function messageIn(body: string): string | undefined {
@@ -99,16 +99,16 @@ export class ContainerEngine {
   }
 
   /**
-   * Throws `NoEngine` if the engine is unreachable. `body` is sent as JSON, or as a tar archive if it is a `Buffer`.
+   * Throws `EngineUnreachable` if the engine is unreachable. `body` is sent as JSON, or as a tar archive if it is a `Buffer`.
    */
-  async ask(method: string, path: string, body?: unknown): Promise<EngineAnswer> {
+  async ask(method: string, path: string, body?: unknown): Promise<EngineResponse> {
     const response = await this.open(method, path, body);
     const chunks: Buffer[] = [];
     let bytes = 0;
     try {
       for await (const chunk of response as AsyncIterable<Buffer>) {
         bytes += chunk.length;
-        if (bytes <= ANSWER_BYTES_MAX) chunks.push(chunk);
+        if (bytes <= RESPONSE_BYTES_MAX) chunks.push(chunk);
       }
     } catch (error) {
       throw this.#failure(error);
@@ -116,7 +116,7 @@ export class ContainerEngine {
     return { status: response.statusCode ?? 0, body: Buffer.concat(chunks).toString() };
   }
 
-  /** Throws `NoEngine` if the response is cut off. */
+  /** Throws `EngineUnreachable` if the response is cut off. */
   async *lines(answer: IncomingMessage): AsyncGenerator<string> {
     try {
       yield* createInterface({ input: answer });
@@ -150,14 +150,14 @@ export class ContainerEngine {
     body: unknown,
     headers: Readonly<Record<string, string>>,
   ): Promise<IncomingMessage> {
-    const { certificates, text: _text, ...way } = this.#address;
+    const { certificates, text: _text, ...target } = this.#address;
     const request = certificates === undefined ? http.request : requestHttps;
     const isArchive = Buffer.isBuffer(body);
     const payload = isArchive ? body : body === undefined ? '' : JSON.stringify(body);
     return new Promise((resolve, reject) => {
       const sent = request(
         {
-          ...way,
+          ...target,
           ...(certificates === undefined ? {} : filesIn(certificates)),
           ...{ method, path, agent: false },
           headers: {
@@ -170,7 +170,7 @@ export class ContainerEngine {
         resolve,
       );
       // The connection is idle while a container runs.
-      sent.setSocketKeepAlive(true, PROBE_MS);
+      sent.setSocketKeepAlive(true, KEEP_ALIVE_PROBE_MS);
       sent.on('error', (error) => reject(this.#failure(error)));
       sent.end(payload);
     });
@@ -179,7 +179,7 @@ export class ContainerEngine {
   /** Kills and removes all containers that have these labels and match the predicate. */
   async removeAll(
     labels: Readonly<Record<string, string>>,
-    isMeant: (labels: Readonly<Record<string, string>>) => boolean = () => true,
+    matches: (labels: Readonly<Record<string, string>>) => boolean = () => true,
   ): Promise<void> {
     const label = Object.entries(labels).map(([name, value]) => `${name}=${value}`);
     const { status, body } = await this.ask(
@@ -191,15 +191,18 @@ export class ContainerEngine {
       readonly Id: string;
       readonly Labels: Readonly<Record<string, string>>;
     }[];
-    for (const { Id: id } of found.filter(({ Labels: own }) => isMeant(own))) await this.remove(id);
+    for (const { Id: id } of found.filter(({ Labels: own }) => matches(own))) await this.remove(id);
   }
 
   async remove(id: string): Promise<void> {
     await this.ask('DELETE', `/containers/${id}?force=1&v=1`);
   }
 
-  #failure(error: unknown): NoEngine {
-    return new NoEngine('no container engine', `container: ${this.#address.text} does not answer: ${messageOf(error)}`);
+  #failure(error: unknown): EngineUnreachable {
+    return new EngineUnreachable(
+      'no container engine',
+      `container: ${this.#address.text} does not answer: ${messageOf(error)}`,
+    );
   }
 }
 

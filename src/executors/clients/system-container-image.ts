@@ -10,7 +10,7 @@ export interface ImageOptions {
 }
 
 /** Throws an `AttemptFailure` if the engine cannot pull the image. */
-export async function provideImage(
+export async function ensureImage(
   engine: ContainerEngine,
   { image: given, pull, auth_file: file }: ImageOptions,
   environment: Readonly<Record<string, string | undefined>>,
@@ -24,17 +24,18 @@ export async function provideImage(
   const credentials = credentialsFor(image, file, environment);
   const headers = credentials === undefined ? {} : { 'x-registry-auth': credentials };
   const path = `/images/create?fromImage=${encodeURIComponent(name)}`;
-  const answer = await engine.open('POST', path, undefined, headers);
-  const isPulling = answer.statusCode === 200;
-  let fault = isPulling ? undefined : `status ${answer.statusCode}`;
+  const response = await engine.open('POST', path, undefined, headers);
+  const isPulling = response.statusCode === 200;
+  let pullError = isPulling ? undefined : `status ${response.statusCode}`;
   // The response is JSON lines. A pull that fails midway reports the error in one of them.
-  for await (const line of engine.lines(answer)) fault = (isPulling ? faultIn(line) : messageIn(line)) ?? fault;
-  if (fault !== undefined) throw new AttemptFailure('no image', `container: ${image}: ${fault}`);
+  for await (const line of engine.lines(response))
+    pullError = (isPulling ? errorIn(line) : messageIn(line)) ?? pullError;
+  if (pullError !== undefined) throw new AttemptFailure('no image', `container: ${image}: ${pullError}`);
   log(`pulled ${image}`);
 }
 
 /** Older engines also put the message in `error`; newer ones do not. */
-function faultIn(line: string): string | undefined {
+function errorIn(line: string): string | undefined {
   if (!line.includes('"error')) return undefined;
   const { errorDetail, error } = JSON.parse(line) as { errorDetail?: { readonly message?: string }; error?: string };
   return errorDetail?.message ?? error;

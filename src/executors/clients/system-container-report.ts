@@ -3,7 +3,7 @@ import { readReport, reportedProgress } from '../report-text.ts';
 import type { ClientContext } from './client-context.ts';
 import type { ContainerEngine } from './system-container-engine.ts';
 
-const LOOK_MS = 5_000;
+const POLL_MS = 5_000;
 /** Inside the container. */
 export const REPORT_DIRECTORY = '/tmp';
 export const BLOCK_BYTES = 512;
@@ -26,21 +26,21 @@ export function followProgress(
   id: string,
   { execution, progress }: Pick<ClientContext, 'execution' | 'progress'>,
 ): { readonly end: () => void } {
-  let isLooking = false;
-  const look = async (): Promise<void> => {
+  let isPolling = false;
+  const poll = async (): Promise<void> => {
     // Do not overlap requests to a slow engine.
-    if (isLooking) return;
-    isLooking = true;
+    if (isPolling) return;
+    isPolling = true;
     try {
       const found = reportedProgress(readReport(await reportIn(engine, id, execution)));
       if (found !== null) progress(found.percent, found.text);
     } catch {
       // If the engine is unreachable, the wait for the container reports that.
     } finally {
-      isLooking = false;
+      isPolling = false;
     }
   };
-  const timer = setInterval(() => void look(), LOOK_MS);
+  const timer = setInterval(() => void poll(), POLL_MS);
   return { end: () => clearInterval(timer) };
 }
 

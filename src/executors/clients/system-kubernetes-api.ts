@@ -5,18 +5,18 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { KubeConfig } from '@kubernetes/client-node';
 import { messageOf } from '../../base/errors.ts';
 import { http } from '../../base/system-http.ts';
-import { PROBE_MS } from '../../base/system-outgoing.ts';
+import { KEEP_ALIVE_PROBE_MS } from '../../base/system-outgoing.ts';
 import { retryAfterMs } from '../../base/system-retry-after.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
 import { findCluster } from './system-kubeconfig.ts';
 
 /** Request timeout. Logs and watches have none, because they last as long as the work. */
-const ANSWER_MS = 30_000;
-const AGAIN_MS = 1_000;
-const AGAIN_MS_MAX = 60_000;
+const REQUEST_TIMEOUT_MS = 30_000;
+const RETRY_MS = 1_000;
+const RETRY_MS_MAX = 60_000;
 
 /** The API server rejected the request with this status. */
-export class Refusal extends AttemptFailure {
+export class ApiRejection extends AttemptFailure {
   readonly status: number;
 
   constructor(status: number, message: string) {
@@ -26,7 +26,7 @@ export class Refusal extends AttemptFailure {
 }
 
 /** The API server is temporarily unavailable. The Job's state is unknown. */
-export class NoAnswer extends AttemptFailure {
+export class ApiUnavailable extends AttemptFailure {
   /** Retry delay, from `Retry-After` if present. */
   readonly againMs: number;
   /** True if the server sent a response, so the address is valid. */
@@ -34,7 +34,7 @@ export class NoAnswer extends AttemptFailure {
 
   constructor(reason: string, message: string, againMs: number | null = null) {
     super(reason, message);
-    this.againMs = againMs ?? AGAIN_MS;
+    this.againMs = againMs ?? RETRY_MS;
     this.isThere = againMs !== null;
   }
 }
@@ -42,16 +42,16 @@ export class NoAnswer extends AttemptFailure {
 /**
  * Retries while the API server is unavailable, until `signal` aborts. `isPassing` decides if a failure is transient.
  */
-export async function insist<Answer>(
+export async function retryWhileUnavailable<Answer>(
   signal: AbortSignal,
   ask: () => Promise<Answer>,
-  isPassing: (failure: NoAnswer) => boolean = () => true,
+  isTransient: (failure: ApiUnavailable) => boolean = () => true,
 ): Promise<Answer> {
   for (;;) {
     try {
       return await ask();
     } catch (error) {
-      if (!(error instanceof NoAnswer) || !isPassing(error) || signal.aborted) throw error;
+      if (!(error instanceof ApiUnavailable) || !isTransient(error) || signal.aborted) throw error;
       await pause(error.againMs, undefined, { signal }).catch(() => {});
     }
   }
@@ -76,7 +76,7 @@ export class KubernetesApi {
   /** Returns undefined if the object does not exist. Throws an `AttemptFailure` for other errors. */
   async ask<Answer>(method: string, path: string, body?: unknown): Promise<Answer | undefined> {
     let answer = '';
-    for await (const text of this.#open(method, path, body, AbortSignal.timeout(ANSWER_MS))) answer += text;
+    for await (const text of this.#open(method, path, body, AbortSignal.timeout(REQUEST_TIMEOUT_MS))) answer += text;
     return answer === '' ? undefined : (JSON.parse(answer) as Answer);
   }
 
@@ -93,12 +93,12 @@ export class KubernetesApi {
       const answer = await text(response);
       if (status === 404 && method !== 'POST') return;
       const message = /^\s*\{/.test(answer) ? (JSON.parse(answer) as { readonly message?: string }).message : answer;
-      const words = `kubernetes: ${method} ${path}: ${status} ${message ?? ''}`;
-      if (status !== 429 && status < 500) throw new Refusal(status, words);
-      throw new NoAnswer('refused', words, againMsOf(headers['retry-after']));
+      const description = `kubernetes: ${method} ${path}: ${status} ${message ?? ''}`;
+      if (status !== 429 && status < 500) throw new ApiRejection(status, description);
+      throw new ApiUnavailable('refused', description, retryMsOf(headers['retry-after']));
     } catch (error) {
       if (error instanceof AttemptFailure) throw error;
-      throw new NoAnswer('no cluster', `kubernetes: ${this.#server.origin}: ${messageOf(error)}`);
+      throw new ApiUnavailable('no cluster', `kubernetes: ${this.#server.origin}: ${messageOf(error)}`);
     }
   }
 
@@ -115,7 +115,7 @@ export class KubernetesApi {
     const url = new URL(`${this.#server.pathname.replace(/\/$/, '')}${path}`, this.#server);
     return new Promise((resolve, reject) => {
       const sent = request(url, options, resolve);
-      sent.setSocketKeepAlive(true, PROBE_MS);
+      sent.setSocketKeepAlive(true, KEEP_ALIVE_PROBE_MS);
       sent.on('error', reject);
       sent.end(payload);
     });
@@ -123,6 +123,6 @@ export class KubernetesApi {
 }
 
 /** Kubernetes sends whole seconds. */
-function againMsOf(header: string | undefined): number {
-  return Math.min(AGAIN_MS_MAX, Math.max(AGAIN_MS, retryAfterMs(header, Date.now()) ?? 0));
+function retryMsOf(header: string | undefined): number {
+  return Math.min(RETRY_MS_MAX, Math.max(RETRY_MS, retryAfterMs(header, Date.now()) ?? 0));
 }

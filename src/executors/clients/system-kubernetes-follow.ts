@@ -7,9 +7,9 @@
 import { AttemptFailure } from '../attempt-failure.ts';
 import type { ClientContext } from './client-context.ts';
 import { ContainerLog } from './kubernetes-log.ts';
-import { endOf, hasBegun, type Job, type JobEnd, type Pod, reportOf, workOf } from './kubernetes-status.ts';
+import { endOf, hasStarted, type Job, type JobEnd, mainContainerOf, type Pod, reportOf } from './kubernetes-status.ts';
 import { endAsReported } from './reported-end.ts';
-import { insist, type KubernetesApi } from './system-kubernetes-api.ts';
+import { type KubernetesApi, retryWhileUnavailable } from './system-kubernetes-api.ts';
 import { Obstacles } from './system-kubernetes-obstacles.ts';
 import { WatchedObjects } from './system-kubernetes-watch.ts';
 import { isDoneWithin } from './unless-ended.ts';
@@ -23,9 +23,9 @@ export interface FollowLimits {
 
 const LIMITS: FollowLimits = { logEndMs: 10_000, beginMs: 300_000 };
 /** Interrupted logs are resumed after this delay, or sooner if something changes. */
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 
-export interface JobPlace {
+export interface JobRef {
   readonly namespace: string;
   readonly name: string;
 }
@@ -35,32 +35,32 @@ type Followed = Pick<ClientContext, 'write' | 'signal'>;
 /** Returns the Job's result, or throws an `AttemptFailure` if it does not succeed. */
 export async function follow(
   api: KubernetesApi,
-  { namespace, name }: JobPlace,
+  { namespace, name }: JobRef,
   { write, signal }: Followed,
   limits = LIMITS,
 ): Promise<unknown> {
   const space = `namespaces/${encodeURIComponent(namespace)}`;
   const over = new AbortController();
-  const bell = new Bell();
+  const changes = new ChangeSignal();
   const jobs = new WatchedObjects<Job>(
     api,
     `/apis/batch/v1/${space}/jobs?fieldSelector=metadata.name%3D${name}`,
-    bell.ring,
+    changes.ring,
   );
-  const pods = new WatchedObjects<Pod>(api, `/api/v1/${space}/pods?labelSelector=job-name%3D${name}`, bell.ring);
+  const pods = new WatchedObjects<Pod>(api, `/api/v1/${space}/pods?labelSelector=job-name%3D${name}`, changes.ring);
   const logs = new PodLogs(api, `/api/v1/${space}/pods`, write, over.signal);
   const obstacles = new Obstacles(api, namespace, write, limits.beginMs);
-  signal.addEventListener('abort', bell.ring);
+  signal.addEventListener('abort', changes.ring);
   const watches = Promise.all([jobs.follow(over.signal), pods.follow(over.signal)]);
   try {
     for (;;) {
-      await Promise.race([bell.rung(LOOK_MS), watches]);
+      await Promise.race([changes.rung(POLL_MS), watches]);
       if (signal.aborted && obstacles.last !== '') throw new AttemptFailure(obstacles.last, '', null, 'held');
       const job = jobs.all.at(-1);
       const hasEnded = endOf(job, pods.all, jobs.isGone) !== undefined;
       // Once the Job has finished, a fresh list is sure to include all its pods.
-      if (hasEnded) await insist(signal, () => pods.list());
-      const reads = logs.read(pods.all, job === undefined ? '' : workOf(job));
+      if (hasEnded) await retryWhileUnavailable(signal, () => pods.list());
+      const reads = logs.read(pods.all, job === undefined ? '' : mainContainerOf(job));
       const end = endOf(job, pods.all, jobs.isGone);
       if (end === undefined) {
         await obstacles.look(job, pods.all);
@@ -71,7 +71,7 @@ export async function follow(
       return endAsReported(reportOf(job, pods.all), failureOf(end, signal), write);
     }
   } finally {
-    signal.removeEventListener('abort', bell.ring);
+    signal.removeEventListener('abort', changes.ring);
     over.abort();
     watches.catch(() => {});
   }
@@ -105,7 +105,7 @@ class PodLogs {
   async read(pods: readonly Pod[], work: string): Promise<void> {
     const reads = pods.flatMap(({ metadata, status: { initContainerStatuses = [], containerStatuses = [] } = {} }) =>
       [...initContainerStatuses, ...containerStatuses]
-        .filter((one) => (one.name === work ? hasBegun(one) : one.state?.terminated?.exitCode))
+        .filter((one) => (one.name === work ? hasStarted(one) : one.state?.terminated?.exitCode))
         .map(({ name, state }) => this.#logOf(metadata.name, name).follow(state?.running !== undefined)),
     );
     await Promise.all(reads);
@@ -121,7 +121,7 @@ class PodLogs {
 }
 
 /** Coalesces change notifications into a single wake-up. */
-class Bell {
+class ChangeSignal {
   #hasRung = false;
   #wake = (): void => {};
 

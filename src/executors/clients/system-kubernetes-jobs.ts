@@ -2,17 +2,17 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { AttemptFailure } from '../attempt-failure.ts';
 import type { ClientContext } from './client-context.ts';
 import {
-  doesSame,
+  hasSameOptions,
   isOwn,
   type JobContext,
   type JobManifest,
   type KubernetesOptions,
   targetSelector,
 } from './kubernetes-job.ts';
-import { endOf, isOpen, type Job, type List, type Named, type Pod } from './kubernetes-status.ts';
-import { insist, type KubernetesApi, Refusal } from './system-kubernetes-api.ts';
+import { endOf, isActivePhase, type Job, type List, type Named, type Pod } from './kubernetes-status.ts';
+import { ApiRejection, type KubernetesApi, retryWhileUnavailable } from './system-kubernetes-api.ts';
 
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 /** How long to wait for an earlier attempt's pods to disappear. Those on a dead machine may never do so. */
 const GONE_MS = 600_000;
 
@@ -33,7 +33,7 @@ export class AttemptJobs {
 
   /** Returns the Job that an earlier boot created for this attempt. Throws an `AttemptFailure` if it is gone. */
   async begun(): Promise<string> {
-    const found = await insist(this.#context.signal, () => this.#list<Job>(this.#jobs));
+    const found = await retryWhileUnavailable(this.#context.signal, () => this.#list<Job>(this.#jobs));
     const name = found.at(-1)?.metadata.name;
     if (name !== undefined) return name;
     const reason = 'its Job was gone when the node came back';
@@ -49,21 +49,21 @@ export class AttemptJobs {
     const untilMs = performance.now() + GONE_MS;
     for (let isFirst = true; ; isFirst = false) {
       // If the very first request cannot connect, the address is misconfigured, so do not retry.
-      const jobs = await insist(
+      const jobs = await retryWhileUnavailable(
         signal,
         () => this.#list<Job>(this.#jobs),
         ({ isThere }) => isThere || !isFirst,
       );
-      const going = jobs.find((job) => doesSame(job.metadata.labels, options) && isOfUse(job));
-      if (going !== undefined) {
-        write(`carillon: following the Job ${going.metadata.name} of an earlier attempt\n`);
-        return going.metadata.name;
+      const reusable = jobs.find((job) => hasSameOptions(job.metadata.labels, options) && isReusable(job));
+      if (reusable !== undefined) {
+        write(`carillon: following the Job ${reusable.metadata.name} of an earlier attempt\n`);
+        return reusable.metadata.name;
       }
       if (await this.#areGone(jobs)) return undefined;
       if (isFirst) write('carillon: waiting until the pods of an earlier attempt are gone\n');
       if (signal.aborted) throw new AttemptFailure('stopped');
       if (performance.now() > untilMs) throw new AttemptFailure('the pods of an earlier attempt do not end');
-      await pause(LOOK_MS, undefined, { signal }).catch(() => {});
+      await pause(POLL_MS, undefined, { signal }).catch(() => {});
     }
   }
 
@@ -71,9 +71,9 @@ export class AttemptJobs {
   async create(manifest: JobManifest): Promise<string> {
     const { signal } = this.#context;
     if (signal.aborted) throw new AttemptFailure('stopped');
-    await insist(signal, () => this.#api.ask('POST', this.#jobs, manifest)).catch((error: unknown) => {
+    await retryWhileUnavailable(signal, () => this.#api.ask('POST', this.#jobs, manifest)).catch((error: unknown) => {
       // 409: an earlier request created the Job, but its response was lost.
-      if (!(error instanceof Refusal) || error.status !== 409) throw error;
+      if (!(error instanceof ApiRejection) || error.status !== 409) throw error;
     });
     return manifest.metadata.name;
   }
@@ -85,8 +85,8 @@ export class AttemptJobs {
 
   /** Deletes the Jobs and waits until no pod is active, or until `signal` aborts. */
   async removeAll(signal: AbortSignal): Promise<void> {
-    while (!(await insist(signal, async () => this.#areGone(await this.#list<Job>(this.#jobs))))) {
-      await pause(LOOK_MS, undefined, { signal });
+    while (!(await retryWhileUnavailable(signal, async () => this.#areGone(await this.#list<Job>(this.#jobs))))) {
+      await pause(POLL_MS, undefined, { signal });
     }
   }
 
@@ -94,7 +94,7 @@ export class AttemptJobs {
     for (const { metadata } of jobs) if (metadata.deletionTimestamp === undefined) await this.remove(metadata.name);
     if (jobs.length > 0) return false;
     const pods = await this.#list<Pod>(this.#pods);
-    return !pods.some(({ status }) => isOpen(status?.phase));
+    return !pods.some(({ status }) => isActivePhase(status?.phase));
   }
 
   async #list<Item extends Named>(path: string): Promise<readonly Item[]> {
@@ -105,7 +105,7 @@ export class AttemptJobs {
 }
 
 /** True if the Job is running or has succeeded. */
-function isOfUse(job: Job): boolean {
+function isReusable(job: Job): boolean {
   const end = endOf(job, [], false);
   return job.metadata.deletionTimestamp === undefined && (end === undefined || end.outcome === 'succeeded');
 }

@@ -1,20 +1,20 @@
 import { AttemptFailure } from '../attempt-failure.ts';
 import {
-  hasBegun,
-  inWords,
+  formatReason,
+  hasStarted,
   type Job,
   type List,
+  mainContainerOf,
   type Named,
   obstacleOf,
   type Pod,
-  workOf,
 } from './kubernetes-status.ts';
 import type { KubernetesApi } from './system-kubernetes-api.ts';
 
 /** Interval between event queries, each of which is an API request. */
 const EVENTS_MS = 3_000;
 /** Limit on distinct notices, because the message may change with every poll. */
-const TOLD_MAX = 20;
+const NOTICES_MAX = 20;
 
 interface Event extends Named {
   readonly reason?: string;
@@ -29,10 +29,10 @@ export class Obstacles {
   readonly #events: string;
   readonly #write: (text: string) => void;
   readonly #beginMs: number;
-  readonly #told = new Set<string>();
+  readonly #reported = new Set<string>();
   /** Why the Job is currently waiting; empty if unknown. */
   last = '';
-  #heldSinceMs: number | null = null;
+  #blockedSinceMs: number | null = null;
   #eventsAtMs = performance.now();
   #warning = '';
 
@@ -48,20 +48,20 @@ export class Obstacles {
     const obstacle = obstacleOf(job, pods);
     const text = obstacle?.text ?? (await this.#warningOf(job, pods));
     const nowMs = performance.now();
-    this.#heldSinceMs = obstacle?.isInPod === true ? (this.#heldSinceMs ?? nowMs) : null;
+    this.#blockedSinceMs = obstacle?.isInPod === true ? (this.#blockedSinceMs ?? nowMs) : null;
     this.last = text;
     if (text === '') return;
-    const isTooLong = this.#heldSinceMs !== null && nowMs - this.#heldSinceMs >= this.#beginMs;
+    const isTooLong = this.#blockedSinceMs !== null && nowMs - this.#blockedSinceMs >= this.#beginMs;
     if (obstacle?.isPermanent === true || isTooLong) throw new AttemptFailure(text, `kubernetes: ${text}`);
-    if (this.#told.has(text) || this.#told.size >= TOLD_MAX) return;
-    this.#told.add(text);
+    if (this.#reported.has(text) || this.#reported.size >= NOTICES_MAX) return;
+    this.#reported.add(text);
     this.#write(`carillon: the Job waits: ${text}\n`);
   }
 
   /** Returns the latest warning event, the only sign of a full quota or missing volume. Empty if none is readable. */
   async #warningOf(job: Job | undefined, pods: readonly Pod[]): Promise<string> {
     const containers = pods.flatMap(({ status }) => status?.containerStatuses ?? []);
-    if (job === undefined || containers.some((one) => one.name === workOf(job) && hasBegun(one))) return '';
+    if (job === undefined || containers.some((one) => one.name === mainContainerOf(job) && hasStarted(one))) return '';
     if (performance.now() - this.#eventsAtMs < EVENTS_MS) return this.#warning;
     this.#eventsAtMs = performance.now();
     const { uid } = (pods.at(-1) ?? job).metadata;
@@ -69,7 +69,7 @@ export class Obstacles {
     const ask = this.#api.ask<List<Event>>('GET', `${this.#events}?fieldSelector=${selector}`);
     const events = (await ask.catch(() => undefined))?.items ?? [];
     const newest = events.toSorted((left, right) => timeOf(left).localeCompare(timeOf(right))).at(-1);
-    this.#warning = newest === undefined ? '' : inWords(newest.reason, newest.message);
+    this.#warning = newest === undefined ? '' : formatReason(newest.reason, newest.message);
     return this.#warning;
   }
 }

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { List, Named } from './kubernetes-status.ts';
-import { insist, type KubernetesApi, NoAnswer, Refusal } from './system-kubernetes-api.ts';
+import { ApiRejection, ApiUnavailable, type KubernetesApi, retryWhileUnavailable } from './system-kubernetes-api.ts';
 
 /** The server ends each watch after this time. */
 const WATCH_SECONDS = 300;
@@ -30,13 +30,13 @@ export class WatchedObjects<Item extends Named> {
   /** Watches until `signal` aborts. Throws an `AttemptFailure` if listing is rejected. */
   async follow(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      const version = await insist(signal, () => this.list());
+      const version = await retryWhileUnavailable(signal, () => this.list());
       try {
         await this.#watch(version, signal);
       } catch (error) {
         // The watch was cut off, has expired (410) or is forbidden. The next list catches up.
-        if (error instanceof NoAnswer) await pause(error.againMs, undefined, { signal }).catch(() => {});
-        else if (!(error instanceof Refusal)) throw error;
+        if (error instanceof ApiUnavailable) await pause(error.againMs, undefined, { signal }).catch(() => {});
+        else if (!(error instanceof ApiRejection)) throw error;
       }
       await pause(LIST_MS, undefined, { signal }).catch(() => {});
     }

@@ -1,5 +1,5 @@
 /** Settles like `work`, but rejects as soon as `signal` aborts. A result that arrives later is passed to `drop`. */
-export function unlessEnded<Value>(
+export function abortable<Value>(
   signal: AbortSignal,
   work: Promise<Value>,
   drop: (value: Value) => unknown,
@@ -18,8 +18,8 @@ export function unlessEnded<Value>(
 /** Waits for `work` until `ms` have passed or `signal` aborts. Returns true only if it succeeded in time. */
 export function isDoneWithin(ms: number, signal: AbortSignal, work: Promise<unknown>): Promise<boolean> {
   // Node 20 can lose the timer of a signal that only `AbortSignal.any` refers to.
-  const inTime = unlessEnded(AbortSignal.timeout(ms), work, () => {});
-  return unlessEnded(signal, inTime, () => {}).then(
+  const inTime = abortable(AbortSignal.timeout(ms), work, () => {});
+  return abortable(signal, inTime, () => {}).then(
     () => true,
     () => false,
   );
@@ -31,6 +31,6 @@ const CLOSE_MS = 1_000;
  * Waits up to a second for a connection to close, or not at all after an abort. Otherwise a server that is slow to
  * close could turn a confirmed message into a timeout.
  */
-export async function closedSoon(signal: AbortSignal, closed: Promise<unknown>): Promise<void> {
+export async function waitBrieflyForClose(signal: AbortSignal, closed: Promise<unknown>): Promise<void> {
   await isDoneWithin(CLOSE_MS, signal, closed);
 }

@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
-import { ADDRESS_MS, trustedFile } from '../../base/system-outgoing.ts';
-import { faultsText } from '../../jobs/options/faults-text.ts';
+import { CONNECT_ATTEMPT_MS, trustedFile } from '../../base/system-outgoing.ts';
+import { formatOptionErrors } from '../../jobs/options/faults-text.ts';
 import { type FunctionOptions, readFunctionOptions } from '../../jobs/options/function-options.ts';
 import type { Task } from '../executor.ts';
 import type { FunctionCall } from '../hosts/host-protocol.ts';
@@ -50,7 +50,7 @@ export class FunctionExecutor extends RunHost<FunctionCall> {
       entry: new URL('./function-host.worker.js', import.meta.url),
       args: [options.niceness ?? 0, directory, threadsMax, options.callBytesMax ?? CALL_BYTES_MAX, residentBytesMax],
       // No heap size flag here: it would override each thread's own limit.
-      execArgv: [`--network-family-autoselection-attempt-timeout=${ADDRESS_MS}`],
+      execArgv: [`--network-family-autoselection-attempt-timeout=${CONNECT_ATTEMPT_MS}`],
       environment: {
         NODE_EXTRA_CA_CERTS: trustedFile(options.environment),
         ...environmentForChildren(options.environment, options.inheritEnvironment),
@@ -69,7 +69,7 @@ export class FunctionExecutor extends RunHost<FunctionCall> {
 /** Returns an error message if the job's options are invalid. */
 export function functionCallOf(task: Task): FunctionCall | string {
   const read = readFunctionOptions(task.config);
-  if (read.type === 'faults') return faultsText('function', read.faults, task.masked);
+  if (read.type === 'faults') return formatOptionErrors('function', read.faults, task.masked);
   return { ...callParts(task), ...read.options };
 }
 

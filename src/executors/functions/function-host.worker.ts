@@ -1,5 +1,5 @@
 import { openHost } from '../hosts/system-host-channel.ts';
-import { endBeforeNode } from '../hosts/system-processes.ts';
+import { raiseOomScore } from '../hosts/system-processes.ts';
 import { FunctionHost } from './piscina-host.ts';
 
 const [niceness, directory = '', threadsMax, callBytesMax, residentBytesMax] = process.argv.slice(2);
@@ -9,5 +9,5 @@ const options = {
   callBytesMax: Number(callBytesMax),
   residentBytesMax: Number(residentBytesMax),
 };
-endBeforeNode(process.pid);
+raiseOomScore(process.pid);
 openHost(Number(niceness), (send) => new FunctionHost({ ...options, send }));

@@ -3,7 +3,7 @@ import { Mask } from '../../base/mask.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import type { Timer } from '../../base/time.ts';
 import type { WorkProgress } from '../../jobs/work-progress.ts';
-import { endingOf, heldStop, type Stop, timeLimitStop } from '../endings.ts';
+import { blockedStop, endingOf, type Stop, timeLimitStop } from '../endings.ts';
 import type { Ending } from '../executor.ts';
 import { type FunctionCall, GAUGE, type ThreadResult } from '../hosts/host-protocol.ts';
 import { Tail } from '../tail.ts';
@@ -99,7 +99,7 @@ export class RunningCall {
       const { isSuccess, reason, exitCode = null, how, retryInMs } = result;
       const retry = retryInMs === undefined ? {} : { retryInMs };
       const outcome = isSuccess ? 'succeeded' : how === 'lost' ? 'lost' : 'failed';
-      const stop = how === 'held' && this.#stop?.outcome === 'timed-out' ? heldStop(this.#stop, reason) : this.#stop;
+      const stop = how === 'held' && this.#stop?.outcome === 'timed-out' ? blockedStop(this.#stop, reason) : this.#stop;
       done(this.ending(stop ?? { outcome, reason, exitCode, ...retry }, result.result));
     };
     this.#onMessages = settle;

@@ -4,7 +4,7 @@ import type { Worker } from 'node:worker_threads';
 import { Piscina } from 'piscina';
 import { messageOf, stackOf } from '../../base/errors.ts';
 import { progressOf, type WorkProgress } from '../../jobs/work-progress.ts';
-import { failedEnding, MEMORY_STOP, SILENT_STOP } from '../endings.ts';
+import { failedEnding, MEMORY_STOP, NODE_STALLED_STOP } from '../endings.ts';
 import type { Ending } from '../executor.ts';
 import {
   type FromHost,
@@ -191,7 +191,7 @@ export class FunctionHost {
     for (const running of this.#calls.values()) {
       if (running.startedAtMs === null) continue;
       const { isTriedAgain = false, livesElsewhere = false } = running.call;
-      if (graceMs !== undefined && isTriedAgain && !livesElsewhere) running.stop(SILENT_STOP, graceMs);
+      if (graceMs !== undefined && isTriedAgain && !livesElsewhere) running.stop(NODE_STALLED_STOP, graceMs);
       const limitBytes = running.call.memoryBytesMax ?? this.#options.callBytesMax;
       if (running.memoryBytes > limitBytes) running.stop(MEMORY_STOP, 0);
       else suspects.push({ running, memoryBytes: running.memoryBytes, silentMs: running.silentMs() });

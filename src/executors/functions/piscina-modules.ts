@@ -7,8 +7,8 @@ export type FoundModule =
   | { readonly type: 'fault'; readonly text: string };
 
 /** Cache lifetime of a lookup, which every call needs. */
-const KEEP_MS = 1_000;
-const KEPT_MAX = 1_000;
+const CACHE_MS = 1_000;
+const CACHE_SIZE_MAX = 1_000;
 
 /** Resolves the modules of function jobs, confined to one directory after following symlinks. */
 export class FunctionModules {
@@ -22,35 +22,35 @@ export class FunctionModules {
   find(name: string): FoundModule {
     const nowMs = performance.now();
     const known = this.#found.get(name);
-    if (known !== undefined && nowMs - known.atMs < KEEP_MS) return known.module;
-    if (this.#found.size >= KEPT_MAX) this.#found.clear();
-    const module = this.#look(name);
+    if (known !== undefined && nowMs - known.atMs < CACHE_MS) return known.module;
+    if (this.#found.size >= CACHE_SIZE_MAX) this.#found.clear();
+    const module = this.#resolve(name);
     this.#found.set(name, { module, atMs: nowMs });
     return module;
   }
 
-  #look(name: string): FoundModule {
-    if (name === '') return fault('function: module is missing');
+  #resolve(name: string): FoundModule {
+    if (name === '') return moduleError('function: module is missing');
     let directory: string;
     try {
       directory = realpathSync(this.#directory);
     } catch {
-      return fault(`function: the functions directory ${this.#directory} does not exist`);
+      return moduleError(`function: the functions directory ${this.#directory} does not exist`);
     }
     try {
       const file = realpathSync(resolve(directory, name));
       if (!file.startsWith(directory + sep))
-        return fault(`function: module ${name} lies outside the functions directory`);
-      const facts = statSync(file);
-      if (!facts.isFile()) return fault(`function: module ${name} is not a file`);
+        return moduleError(`function: module ${name} lies outside the functions directory`);
+      const stats = statSync(file);
+      if (!stats.isFile()) return moduleError(`function: module ${name} is not a file`);
       // Threads cache modules by URL, so an edited file needs a new one.
-      return { type: 'module', url: `${pathToFileURL(file).href}?modified=${facts.mtimeMs}` };
+      return { type: 'module', url: `${pathToFileURL(file).href}?modified=${stats.mtimeMs}` };
     } catch {
-      return fault(`function: there is no module ${name} in the functions directory`);
+      return moduleError(`function: there is no module ${name} in the functions directory`);
     }
   }
 }
 
-function fault(text: string): FoundModule {
+function moduleError(text: string): FoundModule {
   return { type: 'fault', text };
 }

@@ -13,7 +13,7 @@ import {
   type ThreadOutput,
   type ThreadResult,
 } from '../hosts/host-protocol.ts';
-import { type KeptResult, keepResult, keepWrittenResult, NO_RESULT, WrittenResult } from '../result-limits.ts';
+import { type KeptResult, keepRawResult, keepResult, NO_RESULT, RawJsonResult } from '../result-limits.ts';
 
 const BEAT_MS = 50;
 /** Output is flushed at this size or at the next heartbeat. */
@@ -113,31 +113,31 @@ process.stderr.write = toSink.write.bind(toSink) as typeof process.stderr.write;
 
 /** The entry point for piscina. Errors thrown by the function are returned, not thrown. */
 export async function run(call: ThreadCall): Promise<ThreadResult> {
-  const mine = new ThreadSink(call.execution);
-  sink = mine;
+  const callSink = new ThreadSink(call.execution);
+  sink = callSink;
   const gauge = new Int32Array(call.gauge);
   Atomics.add(gauge, GAUGE.beats, 1);
   const controller = new LazyAbort(gauge);
   const beat = setInterval(() => {
     Atomics.add(gauge, GAUGE.beats, 1);
     Atomics.store(gauge, GAUGE.memoryKib, memoryBytes() / 1_024);
-    mine.flush();
+    callSink.flush();
     controller.look();
   }, BEAT_MS);
   try {
-    const outcome = await callFunction(call, controller, mine);
+    const outcome = await callFunction(call, controller, callSink);
     // Exit if the thread is over the limit at all, so that the next call does not inherit the memory.
     if (memoryBytes() > call.memoryBytesMax) process.exit(MEMORY_EXIT_CODE);
-    return { ...outcome, output: mine.take(), outputMessages: mine.messages };
+    return { ...outcome, output: callSink.take(), outputMessages: callSink.messages };
   } finally {
     clearInterval(beat);
-    if (sink === mine) sink = null;
+    if (sink === callSink) sink = null;
   }
 }
 
 type Outcome = Pick<ThreadResult, 'isSuccess' | 'result' | 'reason' | 'exitCode' | 'how' | 'retryInMs'>;
 
-async function callFunction(call: ThreadCall, abort: LazyAbort, mine: ThreadSink): Promise<Outcome> {
+async function callFunction(call: ThreadCall, abort: LazyAbort, callSink: ThreadSink): Promise<Outcome> {
   const { run, job, execution, attempt, fence, traceparent, parents = [] } = call;
   try {
     const module = modules.get(call.moduleUrl) ?? (await load(call.moduleUrl));
@@ -148,7 +148,7 @@ async function callFunction(call: ThreadCall, abort: LazyAbort, mine: ThreadSink
     // The abort event fires only once, so the function would never see it.
     if (abort.look()) return { isSuccess: false, result: null, reason: 'stopped before it began' };
     const input: unknown = call.input === '' ? undefined : JSON.parse(call.input);
-    const log = (...values: readonly unknown[]): void => mine.write(`${format(...values)}\n`);
+    const log = (...values: readonly unknown[]): void => callSink.write(`${format(...values)}\n`);
     const value: unknown = await target(input, {
       get signal() {
         return abort.signal;
@@ -157,7 +157,7 @@ async function callFunction(call: ThreadCall, abort: LazyAbort, mine: ThreadSink
       fail: failWork,
       /** The latest value is sent with the next heartbeat. */
       progress(percent: number, text?: string) {
-        mine.progress = progressOf(percent, text);
+        callSink.progress = progressOf(percent, text);
       },
       run,
       job,
@@ -170,11 +170,11 @@ async function callFunction(call: ThreadCall, abort: LazyAbort, mine: ThreadSink
       inputText: call.input,
     });
     const { note, ...kept } = keptOf(value);
-    mine.write(note);
+    callSink.write(note);
     return { isSuccess: true, ...kept };
   } catch (error) {
     if (error instanceof AttemptFailure) {
-      if (error.message !== '') mine.write(`${error.message}\n`);
+      if (error.message !== '') callSink.write(`${error.message}\n`);
       const { reason, exitCode, how, retryInMs } = error;
       return {
         isSuccess: false,
@@ -185,7 +185,7 @@ async function callFunction(call: ThreadCall, abort: LazyAbort, mine: ThreadSink
         ...(retryInMs === undefined ? {} : { retryInMs }),
       };
     }
-    mine.write(`${error instanceof Error ? stackOf(error) : inspect(error)}\n`);
+    callSink.write(`${error instanceof Error ? stackOf(error) : inspect(error)}\n`);
     return { isSuccess: false, result: null, reason: 'error' };
   }
 }
@@ -197,5 +197,5 @@ function memoryBytes(): number {
 
 function keptOf(value: unknown): KeptResult {
   if (value === undefined) return NO_RESULT;
-  return value instanceof WrittenResult ? keepWrittenResult(value.text) : keepResult(() => JSON.stringify(value));
+  return value instanceof RawJsonResult ? keepRawResult(value.text) : keepResult(() => JSON.stringify(value));
 }

@@ -2,10 +2,10 @@
  * Messages between the node process and a run host. They travel over the IPC channel of `fork`, in one batch per event
  * loop turn. Both ends come from the same build, so the protocol is unversioned.
  */
-import type { SaidRetry } from '../../jobs/execution.ts';
+import type { RetryHint } from '../../jobs/execution.ts';
 import type { FunctionOptions } from '../../jobs/options/function-options.ts';
 import type { WorkProgress } from '../../jobs/work-progress.ts';
-import type { Ending, OutputPart, PartWanted, Task } from '../executor.ts';
+import type { Ending, OutputPart, OutputRange, Task } from '../executor.ts';
 import type { ChildCommand } from './launcher.ts';
 
 /** An attempt of the `shell` executor. */
@@ -55,7 +55,7 @@ export type FunctionCall = FunctionOptions &
 export type ToHost<Work> =
   | { readonly type: 'work'; readonly work: Work }
   | { readonly type: 'cancel'; readonly execution: string; readonly graceMs: number }
-  | { readonly type: 'read'; readonly question: number; readonly wanted: PartWanted }
+  | { readonly type: 'read'; readonly question: number; readonly wanted: OutputRange }
   | KeptUntil;
 
 /** No leader retries this host's work elsewhere before `untilMs` (machine clock). */
@@ -65,7 +65,7 @@ export interface KeptUntil {
 }
 
 /** Messages to a host whose children may outlive the node. */
-export type ToAfterlife =
+export type ToDetachableHost =
   /** The node has persisted these outcomes. */
   | { readonly type: 'stored'; readonly executions: readonly string[] }
   /** The node is stopping permanently: terminate all work. */
@@ -111,7 +111,7 @@ export interface ThreadResult {
   readonly exitCode?: number | null;
   /** As in `AttemptFailure`. */
   readonly how?: 'failed' | 'lost' | 'held';
-  readonly retryInMs?: SaidRetry;
+  readonly retryInMs?: RetryHint;
   /** Output that has not been sent yet. */
   readonly output: string;
   /** Number of output messages already sent. They may arrive after this result. */

@@ -1,8 +1,8 @@
 /** The runs that a host retains in order to report them to its node after a restart. */
-import { SILENT_STOP } from '../endings.ts';
+import { NODE_STALLED_STOP } from '../endings.ts';
 import type { Ending } from '../executor.ts';
 
-export interface KeptRun<Run> {
+export interface RetainedRun<Run> {
   readonly run: Run;
   /** Null while running. Retained until a node has persisted it. */
   readonly ending: Ending | null;
@@ -12,15 +12,15 @@ export interface KeptRun<Run> {
 const KEPT_BYTES_MAX = 32 * 1024 * 1024;
 const LAST_BYTES = 4 * 1024;
 
-export class KeptRuns<Run extends { readonly execution: string }> {
-  readonly #kept = new Map<string, KeptRun<Run>>();
+export class RetainedRuns<Run extends { readonly execution: string }> {
+  readonly #kept = new Map<string, RetainedRun<Run>>();
   #keptBytes = 0;
 
   get isEmpty(): boolean {
     return this.#kept.size === 0;
   }
 
-  get all(): readonly KeptRun<Run>[] {
+  get all(): readonly RetainedRun<Run>[] {
     return [...this.#kept.values()];
   }
 
@@ -33,7 +33,7 @@ export class KeptRuns<Run extends { readonly execution: string }> {
     const run = this.#kept.get(execution)?.run;
     if (run === undefined) return 'unknown';
     // It is being retried elsewhere, and the restarted node will report it as lost.
-    if (!hasNode && ending.reason === SILENT_STOP.reason) {
+    if (!hasNode && ending.reason === NODE_STALLED_STOP.reason) {
       this.#forget(execution);
       return 'forgotten';
     }

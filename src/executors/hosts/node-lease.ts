@@ -9,10 +9,10 @@
 import { ORPHAN_GRACE_MS } from './host-protocol.ts';
 
 /** A node is considered stalled after 2.5 heartbeats of silence, or after a fraction of a short lease. */
-const SILENT_MS = 2_500;
-const SILENT_SHARE = 0.65;
+const STALL_MS = 2_500;
+const STALL_FRACTION = 0.65;
 /** The stall threshold once the lease has already expired, when there is no need to hurry. */
-const CUT_OFF_SILENT_MS = 10_000;
+const EXPIRED_STALL_MS = 10_000;
 /** Time allowed for processes to die. */
 const RESERVE_MS = 250;
 
@@ -46,12 +46,12 @@ export class NodeLease {
    */
   graceMs(nowMs: number, awakeSinceMs = Number.NEGATIVE_INFINITY): number | undefined {
     const hasSlept = awakeSinceMs > this.#heardMs;
-    if (this.#isConfirmed && !hasSlept && nowMs - this.#heardMs <= this.#silentMs) return undefined;
+    if (this.#isConfirmed && !hasSlept && nowMs - this.#heardMs <= this.#stallMs) return undefined;
     const leftMs = hasSlept ? 0 : this.#untilMs - RESERVE_MS - nowMs;
     return leftMs > ORPHAN_GRACE_MS ? undefined : Math.max(0, leftMs);
   }
 
-  get #silentMs(): number {
-    return this.#untilMs <= this.#heardMs ? CUT_OFF_SILENT_MS : Math.min(SILENT_MS, SILENT_SHARE * this.#longestMs);
+  get #stallMs(): number {
+    return this.#untilMs <= this.#heardMs ? EXPIRED_STALL_MS : Math.min(STALL_MS, STALL_FRACTION * this.#longestMs);
   }
 }

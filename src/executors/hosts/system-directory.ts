@@ -6,15 +6,15 @@ import { type Stats, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 
 const STARTED_IN = process.cwd();
-const LOOK_MS = 1_000;
-let lookedAtMs = Number.NEGATIVE_INFINITY;
+const CHECK_MS = 1_000;
+let checkedAtMs = Number.NEGATIVE_INFINITY;
 
 /** For hosts that run threads. Cheap to call often: it checks at most once a second. */
 export function leaveDeletedDirectory(): void {
   const nowMs = performance.now();
-  if (nowMs - lookedAtMs < LOOK_MS) return;
-  lookedAtMs = nowMs;
-  const directory = directoryInstead();
+  if (nowMs - checkedAtMs < CHECK_MS) return;
+  checkedAtMs = nowMs;
+  const directory = replacementDirectory();
   if (directory !== null) process.chdir(directory);
 }
 
@@ -22,7 +22,7 @@ export function leaveDeletedDirectory(): void {
  * Returns the directory to use instead of the current one, or null if the current one is fine. Falls back to the
  * temporary directory while the original path does not exist.
  */
-export function directoryInstead(): string | null {
+export function replacementDirectory(): string | null {
   const there = directoryAt(STARTED_IN);
   const here = directoryAt('.');
   if (there !== undefined && there.ino === here?.ino && there.dev === here.dev) return null;
@@ -32,8 +32,8 @@ export function directoryInstead(): string | null {
 
 function directoryAt(path: string): Stats | undefined {
   try {
-    const facts = statSync(path);
-    return facts.isDirectory() ? facts : undefined;
+    const stats = statSync(path);
+    return stats.isDirectory() ? stats : undefined;
   } catch {
     return undefined;
   }

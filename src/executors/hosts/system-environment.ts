@@ -79,7 +79,7 @@ export function isExecutable(file: string): boolean {
   }
 }
 
-export interface UserFacts {
+export interface UserInfo {
   readonly uid: number;
   readonly gid: number;
   /** Includes `gid`. */
@@ -88,10 +88,10 @@ export interface UserFacts {
 }
 
 /** A network user directory may be slow or unreachable. */
-const LOOK_UP_MS = 10_000;
+const LOOKUP_TIMEOUT_MS = 10_000;
 
 /** Looks up `user` or `user:group`, by name or ID. Returns an error message on failure. */
-export async function findUser(text: string): Promise<UserFacts | string> {
+export async function findUser(text: string): Promise<UserInfo | string> {
   if (process.getuid?.() !== 0) return 'only a node that runs as root can change the user';
   const [userName = '', groupName = ''] = text.split(':');
   const user = await findRow('passwd', userName);
@@ -99,7 +99,7 @@ export async function findUser(text: string): Promise<UserFacts | string> {
   const [name = '', , uid, primaryGid, , home = '/', shell = ''] = user;
   const gid = groupName === '' ? primaryGid : (await findRow('group', groupName))?.[2];
   if (gid === undefined) return `no group ${groupName}`;
-  const listed = (await ask('id', ['-G', name]))?.split(' ').map(Number) ?? [];
+  const listed = (await stdoutOf('id', ['-G', name]))?.split(' ').map(Number) ?? [];
   return {
     uid: Number(uid),
     gid: Number(gid),
@@ -112,10 +112,10 @@ export async function findUser(text: string): Promise<UserFacts | string> {
  * Returns the command prefix that runs a command as a user with supplementary groups, which Node's `spawn` cannot set.
  * Returns an error message if no suitable `setpriv` is installed; BusyBox's version cannot do this.
  */
-export async function wordsForGroups({ uid, gid, groups }: UserFacts): Promise<readonly string[] | string> {
+export async function setprivPrefix({ uid, gid, groups }: UserInfo): Promise<readonly string[] | string> {
   const program = findProgram('setpriv', process.env['PATH'] ?? '') ?? '';
   const words = [`--reuid=${uid}`, `--regid=${gid}`, `--groups=${groups.join(',')}`, '--'];
-  if ((await ask(program, [...words, 'true'])) !== undefined) return [program, ...words];
+  if ((await stdoutOf(program, [...words, 'true'])) !== undefined) return [program, ...words];
   return `has the groups ${groups.join(', ')}, which only setpriv of util-linux can set: install it on this node`;
 }
 
@@ -127,13 +127,13 @@ async function findRow(database: 'passwd' | 'group', nameOrNumber: string): Prom
     .find((cells) => cells[0] === nameOrNumber || cells[2] === nameOrNumber);
   // `getent` would treat the name as an option and list all entries.
   if (row !== undefined || nameOrNumber.startsWith('-')) return row;
-  return (await ask('getent', [database, nameOrNumber]))?.split(':');
+  return (await stdoutOf('getent', [database, nameOrNumber]))?.split(':');
 }
 
 /** Returns a program's stdout, or undefined if it fails or is missing. */
-async function ask(program: string, words: readonly string[]): Promise<string | undefined> {
+async function stdoutOf(program: string, words: readonly string[]): Promise<string | undefined> {
   try {
-    const { stdout } = await promisify(execFile)(program, words, { timeout: LOOK_UP_MS });
+    const { stdout } = await promisify(execFile)(program, words, { timeout: LOOKUP_TIMEOUT_MS });
     return stdout.trim();
   } catch {
     return undefined;

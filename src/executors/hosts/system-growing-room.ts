@@ -1,7 +1,7 @@
 import { type Shortage, shortageOf } from '../../store/shortage.ts';
-import { SystemRoom } from '../../store/system-room.ts';
+import { SystemDiskSpace } from '../../store/system-room.ts';
 
-export interface GrowingRoomOptions {
+export interface OutputBudgetOptions {
   /** A directory on the disk to protect. */
   readonly directory: string;
   /** Output is not written while less than this is free. 0 disables the check. */
@@ -16,15 +16,15 @@ const BYTES_MAX = 1_000_000_000;
  * The disk budget for the live output of all runs in one run host. The Raft log is on the same disk and a failed write
  * there stops the node, so output must stop before the disk is full.
  */
-export class GrowingRoom {
-  readonly #disk: SystemRoom;
+export class OutputBudget {
+  readonly #disk: SystemDiskSpace;
   readonly #minFreeBytes: number;
   readonly #bytesMax: number;
   #usedBytes = 0;
   #shortage: Shortage | null = null;
 
-  constructor({ directory, minFreeBytes, bytesMax = BYTES_MAX }: GrowingRoomOptions) {
-    this.#disk = new SystemRoom(directory);
+  constructor({ directory, minFreeBytes, bytesMax = BYTES_MAX }: OutputBudgetOptions) {
+    this.#disk = new SystemDiskSpace(directory);
     this.#minFreeBytes = minFreeBytes;
     this.#bytesMax = bytesMax;
   }

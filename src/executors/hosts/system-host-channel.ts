@@ -1,6 +1,6 @@
 import { closeSync, readdirSync, readFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
-import type { FromHost, ToAfterlife, ToHost } from './host-protocol.ts';
+import type { FromHost, ToDetachableHost, ToHost } from './host-protocol.ts';
 
 /** Runs the work inside a run host process. */
 export interface Host<Work> {
@@ -11,7 +11,7 @@ export interface Host<Work> {
 }
 
 /** Lifecycle hooks of a host whose work can outlive the node. */
-export interface Afterlife<Work> {
+export interface DetachHooks<Work> {
   given(work: Work): void;
   told(message: FromHost): void;
   /** The node has persisted these outcomes. */
@@ -31,13 +31,13 @@ export interface Afterlife<Work> {
 export function openHost<Work>(
   niceness: number,
   open: (send: (message: FromHost) => void) => Host<Work>,
-  outlive: (host: Host<Work>) => Afterlife<Work> | null = () => null,
+  outlive: (host: Host<Work>) => DetachHooks<Work> | null = () => null,
 ): void {
   setNiceness(niceness);
   closeInheritedFiles();
   let outgoing: FromHost[] = [];
   const host = open((message) => {
-    afterlife?.told(message);
+    hooks?.told(message);
     outgoing.push(message);
     if (outgoing.length > 1) return;
     setImmediate(() => {
@@ -47,19 +47,19 @@ export function openHost<Work>(
       if (process.connected) process.send?.(list, undefined, undefined, () => {});
     });
   });
-  const afterlife = outlive(host);
+  const hooks = outlive(host);
   process.on('message', (list) => {
-    for (const message of list as readonly (ToHost<Work> | ToAfterlife)[]) {
-      if (message.type === 'end') afterlife?.end();
-      else if (message.type === 'stored') afterlife?.stored(message.executions);
+    for (const message of list as readonly (ToHost<Work> | ToDetachableHost)[]) {
+      if (message.type === 'end') hooks?.end();
+      else if (message.type === 'stored') hooks?.stored(message.executions);
       else {
-        if (message.type === 'work') afterlife?.given(message.work);
+        if (message.type === 'work') hooks?.given(message.work);
         host.receive(message);
       }
     }
   });
   process.on('disconnect', () => {
-    if (afterlife !== null) return afterlife.left();
+    if (hooks !== null) return hooks.left();
     host.stopAll();
     setInterval(() => {
       if (host.runCount === 0) process.exit(0);
@@ -67,10 +67,10 @@ export function openHost<Work>(
   });
   // The node handles signals sent to its process group (Ctrl-C) or to all processes of its name (a reload).
   for (const signal of ['SIGINT', 'SIGHUP'] as const) process.on(signal, () => {});
-  process.on('SIGTERM', () => afterlife?.terminated());
+  process.on('SIGTERM', () => hooks?.terminated());
 }
 
-const LAST_STANDARD = 2;
+const STDERR_FD = 2;
 /** `O_CLOEXEC`. */
 const CLOSE_ON_EXEC = 0o2000000;
 
@@ -81,7 +81,7 @@ const CLOSE_ON_EXEC = 0o2000000;
 function closeInheritedFiles(): void {
   if (process.platform !== 'linux') return;
   for (const file of readdirSync('/proc/self/fd').map(Number)) {
-    if (file <= LAST_STANDARD) continue;
+    if (file <= STDERR_FD) continue;
     try {
       const [, flags = ''] = /^flags:\s+([0-7]+)$/m.exec(readFileSync(`/proc/self/fdinfo/${file}`, 'utf8')) ?? [];
       if (flags !== '' && (Number.parseInt(flags, 8) & CLOSE_ON_EXEC) === 0) closeSync(file);

@@ -12,9 +12,9 @@ export interface Pipe {
 
 const PREFIX = 'carillon-pipes-';
 /** Matches how /proc shows a pipe created here. */
-const MADE_HERE = new RegExp(`/${PREFIX}[^/]+/output-[0-9]+ \\(deleted\\)$`);
+const OWN_PIPE = new RegExp(`/${PREFIX}[^/]+/output-[0-9]+ \\(deleted\\)$`);
 /** The /proc names of pipes that other processes created and this one is reading. */
-const madeElsewhere = new Set<string>();
+const foreignPipes = new Set<string>();
 /** Pipes are created in batches because creating them spawns a process. */
 const BATCH = 8;
 
@@ -36,14 +36,14 @@ export class Pipes {
 export function openOutput(path: string): Socket {
   const readEnd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   const name = `pipe:[${fstatSync(readEnd).ino}]`;
-  madeElsewhere.add(name);
+  foreignPipes.add(name);
   const socket = new Socket({ fd: readEnd, readable: true, writable: false });
-  return socket.on('close', () => madeElsewhere.delete(name));
+  return socket.on('close', () => foreignPipes.delete(name));
 }
 
 /** Whether a /proc descriptor target is a child's output pipe. */
 export function isOutputPipe(file: string): boolean {
-  return MADE_HERE.test(file) || madeElsewhere.has(file);
+  return OWN_PIPE.test(file) || foreignPipes.has(file);
 }
 
 export function closePipe({ readEnd, writeEnd }: Pipe): void {

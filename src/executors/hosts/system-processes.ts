@@ -3,7 +3,7 @@ import { constants } from 'node:os';
 import { isOutputPipe } from './system-pipes.ts';
 
 /** The process attributes needed to enforce limits. */
-export interface ProcessFacts {
+export interface ProcessInfo {
   readonly pid: number;
   /** Program name, at most 15 characters. */
   readonly name: string;
@@ -17,14 +17,14 @@ export interface ProcessFacts {
 }
 
 /** Returns an empty list on systems without /proc. */
-export function listProcesses(): readonly ProcessFacts[] {
+export function listProcesses(): readonly ProcessInfo[] {
   let names: string[];
   try {
     names = readdirSync('/proc');
   } catch {
     return [];
   }
-  const processes: ProcessFacts[] = [];
+  const processes: ProcessInfo[] = [];
   for (const name of names) {
     if (!/^[0-9]+$/.test(name)) continue;
     const facts = readProcess(Number(name));
@@ -37,8 +37,8 @@ export function listProcesses(): readonly ProcessFacts[] {
  * Returns the processes of the run led by `leader`: its session, its group, and its descendants, including those in a
  * new session whose parent is alive. Daemons that double-fork out of the session are found by `isStartedBy`.
  */
-export function membersOf(leader: number, processes: readonly ProcessFacts[]): readonly ProcessFacts[] {
-  const members = new Map<number, ProcessFacts>();
+export function membersOf(leader: number, processes: readonly ProcessInfo[]): readonly ProcessInfo[] {
+  const members = new Map<number, ProcessInfo>();
   let before = -1;
   while (members.size !== before) {
     before = members.size;
@@ -52,7 +52,7 @@ export function membersOf(leader: number, processes: readonly ProcessFacts[]): r
 }
 
 /** Whether this node's `execution` started the process, directly or indirectly. */
-export function isStartedBy(process: ProcessFacts, execution: string, nodePid: string): boolean {
+export function isStartedBy(process: ProcessInfo, execution: string, nodePid: string): boolean {
   return executionOf(process, nodePid) === execution;
 }
 
@@ -60,27 +60,27 @@ export function isStartedBy(process: ProcessFacts, execution: string, nodePid: s
  * Returns the execution that started a process, based on its environment. The node's PID must match too, because a node
  * of another cluster on the same machine may use the same IDs.
  */
-export function executionOf(process: ProcessFacts, nodePid: string): string | undefined {
-  const marks = marksOf.get(process) ?? readMarks(process.pid);
-  marksOf.set(process, marks);
-  return marks.get('CARILLON_NODE_PID') === nodePid ? marks.get('CARILLON_EXECUTION') : undefined;
+export function executionOf(process: ProcessInfo, nodePid: string): string | undefined {
+  const variables = variablesOf.get(process) ?? readCarillonVariables(process.pid);
+  variablesOf.set(process, variables);
+  return variables.get('CARILLON_NODE_PID') === nodePid ? variables.get('CARILLON_EXECUTION') : undefined;
 }
 
 /** Cached because reading a file per process is slow, and many runs may query the same list. */
-const marksOf = new WeakMap<ProcessFacts, ReadonlyMap<string, string>>();
+const variablesOf = new WeakMap<ProcessInfo, ReadonlyMap<string, string>>();
 
 /**
  * Returns the total memory of the processes, counting shared pages once. That figure (PSS) is expensive, so it is read
  * only if the plain sum exceeds `enoughBytes`.
  */
-export function memoryBytesOf(processes: readonly ProcessFacts[], enoughBytes: number): number {
-  const sum = (bytesOf: (process: ProcessFacts) => number) => processes.reduce((total, one) => total + bytesOf(one), 0);
+export function memoryBytesOf(processes: readonly ProcessInfo[], enoughBytes: number): number {
+  const sum = (bytesOf: (process: ProcessInfo) => number) => processes.reduce((total, one) => total + bytesOf(one), 0);
   const residentBytes = sum((one) => one.residentBytes);
-  return residentBytes <= enoughBytes ? residentBytes : sum((one) => shareBytes(one.pid) ?? residentBytesOf(one.pid));
+  return residentBytes <= enoughBytes ? residentBytes : sum((one) => pssBytes(one.pid) ?? residentBytesOf(one.pid));
 }
 
 /** Returns the PSS, or undefined for another user's process, one that has exited, or before Linux 4.14. */
-function shareBytes(pid: number): number | undefined {
+function pssBytes(pid: number): number | undefined {
   try {
     const [, kib] = /^Pss:\s+([0-9]+) kB$/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'latin1')) ?? [];
     return kib === undefined ? undefined : Number(kib) * 1_024;
@@ -98,7 +98,7 @@ function residentBytesOf(pid: number): number {
 export const JOB_OOM_SCORE = 500;
 
 /** Makes the OOM killer choose this process and its future children before the node. */
-export function endBeforeNode(pid: number): void {
+export function raiseOomScore(pid: number): void {
   try {
     writeFileSync(`/proc/${pid}/oom_score_adj`, String(JOB_OOM_SCORE));
   } catch {
@@ -118,7 +118,7 @@ export function holdsOutput(pid: number): boolean {
 }
 
 /** Also true for another user's process, which cannot be signalled. */
-export function isThere(pid: number): boolean {
+export function processExists(pid: number): boolean {
   try {
     return process.kill(pid, 0);
   } catch (error) {
@@ -142,11 +142,11 @@ export function nameOfSignal(number: number): string | null {
   return found?.[0] ?? null;
 }
 
-function readMarks(pid: number): ReadonlyMap<string, string> {
+function readCarillonVariables(pid: number): ReadonlyMap<string, string> {
   try {
     const rows = readFileSync(`/proc/${pid}/environ`, 'latin1').split('\0');
-    const marks = rows.filter((row) => row.startsWith('CARILLON_'));
-    return new Map(marks.map((row) => [row.slice(0, row.indexOf('=')), row.slice(row.indexOf('=') + 1)]));
+    const variables = rows.filter((row) => row.startsWith('CARILLON_'));
+    return new Map(variables.map((row) => [row.slice(0, row.indexOf('=')), row.slice(row.indexOf('=') + 1)]));
   } catch {
     // The process has exited or belongs to another user.
     return new Map();
@@ -154,7 +154,7 @@ function readMarks(pid: number): ReadonlyMap<string, string> {
 }
 
 /** Returns undefined if there is no such process, or no /proc. */
-export function readProcess(pid: number): ProcessFacts | undefined {
+export function readProcess(pid: number): ProcessInfo | undefined {
   try {
     const text = readFileSync(`/proc/${pid}/stat`, 'latin1');
     // The name may contain spaces and parentheses, so split after the last `)`.
@@ -178,19 +178,19 @@ export function readProcess(pid: number): ProcessFacts | undefined {
 
 /** Key of the page size in the auxiliary vector (`man 3 getauxval`). */
 const AT_PAGESZ = 6n;
-const USUAL_BYTES = 4_096;
+const DEFAULT_PAGE_BYTES = 4_096;
 
 /** The kernel's page size: 4 KiB on most machines, 16 or 64 KiB on some ARM and POWER systems. */
-export const PAGE_BYTES = pageBytesOf(readPairs());
+export const PAGE_BYTES = pageBytesOf(readAuxv());
 
-export function pageBytesOf(pairs: Uint8Array): number {
-  const numbers = new BigUint64Array(Uint8Array.from(pairs).buffer);
-  const place = numbers.findIndex((key, index) => index % 2 === 0 && key === AT_PAGESZ);
+export function pageBytesOf(auxv: Uint8Array): number {
+  const numbers = new BigUint64Array(Uint8Array.from(auxv).buffer);
+  const position = numbers.findIndex((key, index) => index % 2 === 0 && key === AT_PAGESZ);
   // 32-bit systems have shorter entries, so the lookup fails; they use 4 KiB pages.
-  return place < 0 ? USUAL_BYTES : Number(numbers[place + 1]);
+  return position < 0 ? DEFAULT_PAGE_BYTES : Number(numbers[position + 1]);
 }
 
-function readPairs(): Uint8Array {
+function readAuxv(): Uint8Array {
   try {
     return readFileSync('/proc/self/auxv');
   } catch {

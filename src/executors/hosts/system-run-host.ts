@@ -10,9 +10,9 @@ import { fork } from 'node:child_process';
 import { statSync } from 'node:fs';
 import type { Log } from '../../base/telemetry.ts';
 import { failedEnding } from '../endings.ts';
-import type { Ending, Executor, OutputPart, PartWanted, Task } from '../executor.ts';
-import type { FromHost, KeptUntil, ToAfterlife, ToHost } from './host-protocol.ts';
-import { directoryInstead } from './system-directory.ts';
+import type { Ending, Executor, OutputPart, OutputRange, Task } from '../executor.ts';
+import type { FromHost, KeptUntil, ToDetachableHost, ToHost } from './host-protocol.ts';
+import { replacementDirectory } from './system-directory.ts';
 import { toMachineMs } from './system-machine-clock.ts';
 import { isStartedBy, listProcesses, readProcess, signal } from './system-processes.ts';
 
@@ -47,11 +47,11 @@ export interface RunHostOptions<Work> {
  * A host ignores these signals before it accepts work, so one that died of them had started nothing. This happens when
  * Ctrl-C reaches a new host before it has left the terminal's process group.
  */
-const STARTING: ReadonlySet<string> = new Set(['SIGINT', 'SIGTERM']);
+const STARTUP_SIGNALS: ReadonlySet<string> = new Set(['SIGINT', 'SIGTERM']);
 /** Limit on active attempts, which pile up while a crashing host is in backoff. */
 const WAITING_MAX = 10_000;
 /** Limit on pending output reads. */
-const QUESTIONS_MAX = 10_000;
+const PENDING_READS_MAX = 10_000;
 const BACKOFF_MS = 250;
 const BACKOFF_MS_MAX = 30_000;
 /** A host that lives this long resets the backoff. */
@@ -66,18 +66,18 @@ export class RunHost<Work extends object> implements Executor {
   readonly #running = new Map<string, (ending: Ending) => void>();
   /** Process group leaders by execution. */
   readonly #groups = new Map<string, number>();
-  readonly #questions = new Map<number, (part: OutputPart | null) => void>();
-  #lastQuestion = 0;
+  readonly #pendingReads = new Map<number, (part: OutputPart | null) => void>();
+  #lastReadId = 0;
   #kept: KeptUntil | null = null;
   #process: ChildProcess | null = null;
   #startedAtMs = 0;
   #deathsInARow = 0;
-  #heldUntilMs = 0;
-  #holdTimer: NodeJS.Timeout | null = null;
-  #outgoing: (ToHost<Work> | ToAfterlife)[] = [];
+  #backoffUntilMs = 0;
+  #backoffTimer: NodeJS.Timeout | null = null;
+  #outgoing: (ToHost<Work> | ToDetachableHost)[] = [];
   /** Messages sent to the current process before its first response. */
-  #unanswered: (ToHost<Work> | ToAfterlife)[] = [];
-  #isHeard = false;
+  #unanswered: (ToHost<Work> | ToDetachableHost)[] = [];
+  #hasResponded = false;
   #deathReason = 'run host died';
   #isClosed = false;
 
@@ -106,10 +106,10 @@ export class RunHost<Work extends object> implements Executor {
     if (this.#running.has(execution)) this.#send({ type: 'cancel', execution, graceMs });
   }
 
-  read(wanted: PartWanted, answer: (part: OutputPart | null) => void): void {
-    if (!this.#running.has(wanted.execution) || this.#questions.size >= QUESTIONS_MAX) return answer(null);
-    const question = ++this.#lastQuestion;
-    this.#questions.set(question, answer);
+  read(wanted: OutputRange, answer: (part: OutputPart | null) => void): void {
+    if (!this.#running.has(wanted.execution) || this.#pendingReads.size >= PENDING_READS_MAX) return answer(null);
+    const question = ++this.#lastReadId;
+    this.#pendingReads.set(question, answer);
     this.#send({ type: 'read', question, wanted });
   }
 
@@ -140,7 +140,7 @@ export class RunHost<Work extends object> implements Executor {
   /** Closes the channel, which makes the host terminate its work and exit. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    if (this.#holdTimer !== null) clearTimeout(this.#holdTimer);
+    if (this.#backoffTimer !== null) clearTimeout(this.#backoffTimer);
     const child = this.#process;
     if (child === null) return this.#endAll('run host closed');
     this.#deathReason = 'run host closed';
@@ -148,7 +148,7 @@ export class RunHost<Work extends object> implements Executor {
     const timer = setTimeout(() => child.kill('SIGKILL'), CLOSE_GRACE_MS);
     const disconnect = () => child.connected && child.disconnect();
     if (this.#options.outlives === true && child.connected)
-      child.send([{ type: 'end' } satisfies ToAfterlife], disconnect);
+      child.send([{ type: 'end' } satisfies ToDetachableHost], disconnect);
     else disconnect();
     await exited;
     clearTimeout(timer);
@@ -158,7 +158,7 @@ export class RunHost<Work extends object> implements Executor {
     setImmediate(() => ended(failedEnding(reason, text)));
   }
 
-  #send(message: ToHost<Work> | ToAfterlife): void {
+  #send(message: ToHost<Work> | ToDetachableHost): void {
     this.#outgoing.push(message);
     if (this.#outgoing.length === 1) queueMicrotask(() => this.#flush());
   }
@@ -169,23 +169,23 @@ export class RunHost<Work extends object> implements Executor {
     if (child === null) return;
     const list = this.#outgoing;
     this.#outgoing = [];
-    if (!this.#isHeard) this.#unanswered.push(...list);
+    if (!this.#hasResponded) this.#unanswered.push(...list);
     // A failed send means that the process is about to exit, which ends all its attempts.
     child.send(list, () => {});
   }
 
   #startProcess(): ChildProcess | null {
-    const waitMs = this.#heldUntilMs - performance.now();
+    const waitMs = this.#backoffUntilMs - performance.now();
     if (waitMs > 0) {
-      this.#holdTimer ??= setTimeout(() => {
-        this.#holdTimer = null;
+      this.#backoffTimer ??= setTimeout(() => {
+        this.#backoffTimer = null;
         this.#flush();
       }, waitMs);
       return null;
     }
     this.#startedAtMs = performance.now();
     this.#deathReason = 'run host died';
-    this.#isHeard = false;
+    this.#hasResponded = false;
     let child: ChildProcess;
     try {
       child = this.#fork();
@@ -211,7 +211,7 @@ export class RunHost<Work extends object> implements Executor {
         'the program files of this node were replaced since it started: restart it, or jobs may fail',
       );
     }
-    const directory = directoryInstead();
+    const directory = replacementDirectory();
     return fork(entry, args.map(String), {
       ...(directory === null ? {} : { cwd: directory }),
       execArgv: [...execArgv],
@@ -225,12 +225,12 @@ export class RunHost<Work extends object> implements Executor {
   }
 
   #onMessages(list: readonly FromHost[]): void {
-    this.#isHeard = true;
+    this.#hasResponded = true;
     this.#unanswered = [];
     for (const message of list) {
       if (message.type === 'part') {
-        this.#questions.get(message.question)?.(message.part);
-        this.#questions.delete(message.question);
+        this.#pendingReads.get(message.question)?.(message.part);
+        this.#pendingReads.delete(message.question);
         continue;
       }
       const { execution } = message;
@@ -253,25 +253,25 @@ export class RunHost<Work extends object> implements Executor {
     this.#unanswered = [];
     this.#outgoing = [];
     if (!this.#isClosed) {
-      const lifeMs = performance.now() - this.#startedAtMs;
-      this.#deathsInARow = lifeMs > HEALTHY_MS ? 1 : this.#deathsInARow + 1;
+      const uptimeMs = performance.now() - this.#startedAtMs;
+      this.#deathsInARow = uptimeMs > HEALTHY_MS ? 1 : this.#deathsInARow + 1;
       const backoffMs = Math.min(BACKOFF_MS * 2 ** (this.#deathsInARow - 1), BACKOFF_MS_MAX);
       // Restart immediately after the first crash.
-      this.#heldUntilMs = this.#deathsInARow === 1 ? 0 : performance.now() + backoffMs;
+      this.#backoffUntilMs = this.#deathsInARow === 1 ? 0 : performance.now() + backoffMs;
       this.#options.log.warn(`${this.#options.name} is gone: ${this.#deathReason}`, {
         how,
         running: this.#running.size,
         deathsInARow: this.#deathsInARow,
       });
     }
-    if (this.#isClosed || !STARTING.has(how)) return this.#endAll(this.#deathReason);
+    if (this.#isClosed || !STARTUP_SIGNALS.has(how)) return this.#endAll(this.#deathReason);
     this.#outgoing = given;
     this.#flush();
   }
 
   #endAll(reason: string): void {
-    for (const answer of this.#questions.values()) answer(null);
-    this.#questions.clear();
+    for (const answer of this.#pendingReads.values()) answer(null);
+    this.#pendingReads.clear();
     // Nothing supervises these processes any more.
     for (const pid of this.#groups.values()) signal(-pid, 'SIGKILL');
     this.#groups.clear();
@@ -301,6 +301,6 @@ export class RunHost<Work extends object> implements Executor {
 
 /** Returns a string that changes when the file is replaced; empty if the file is missing. */
 function identityOf(file: URL): string {
-  const facts = statSync(file, { throwIfNoEntry: false });
-  return facts === undefined ? '' : `${facts.dev} ${facts.ino} ${facts.mtimeMs}`;
+  const stats = statSync(file, { throwIfNoEntry: false });
+  return stats === undefined ? '' : `${stats.dev} ${stats.ino} ${stats.mtimeMs}`;
 }

@@ -1,16 +1,16 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { messageOf } from '../../base/errors.ts';
 import { Mask } from '../../base/mask.ts';
-import { PROBE_MS } from '../../base/system-outgoing.ts';
-import { faultsText } from '../../jobs/options/faults-text.ts';
+import { KEEP_ALIVE_PROBE_MS } from '../../base/system-outgoing.ts';
+import { formatOptionErrors } from '../../jobs/options/faults-text.ts';
 import { type HttpOptions, readHttpOptions } from '../../jobs/options/http-options.ts';
 import { endingOf, failedEnding } from '../endings.ts';
-import type { Ending, Executor, OutputPart, PartWanted, Task } from '../executor.ts';
-import { type KeptResult, keepWrittenResult, leftOut, NO_RESULT } from '../result-limits.ts';
+import type { Ending, Executor, OutputPart, OutputRange, Task } from '../executor.ts';
+import { type KeptResult, keepRawResult, NO_RESULT, omittedResult } from '../result-limits.ts';
 import { TailReaders } from '../system-tail-readers.ts';
 import { Tail } from '../tail.ts';
-import { type Ask, isRepeatable, nextAsk } from './http-redirect.ts';
-import { retryOfAnswer } from './system-answer-retry.ts';
+import { type Hop, isSafeMethod, nextHop } from './http-redirect.ts';
+import { retryOfResponse } from './system-answer-retry.ts';
 import { HttpAgents, type HttpAgentsOptions } from './system-http-agents.ts';
 import { BODY_START_BYTES, BodyStart, matchesBody, readBody } from './system-http-body.ts';
 
@@ -33,7 +33,7 @@ export class HttpExecutor implements Executor {
     const read = readHttpOptions(task.config);
     if (read.type === 'faults') {
       return queueMicrotask(() =>
-        ended(failedEnding('bad configuration', faultsText('http', read.faults, task.masked))),
+        ended(failedEnding('bad configuration', formatOptionErrors('http', read.faults, task.masked))),
       );
     }
     const exchange = new Exchange(
@@ -52,7 +52,7 @@ export class HttpExecutor implements Executor {
     this.#running.get(execution)?.cancel();
   }
 
-  read(wanted: PartWanted, answer: (part: OutputPart | null) => void): void {
+  read(wanted: OutputRange, answer: (part: OutputPart | null) => void): void {
     this.#readers.read(wanted, answer);
   }
 
@@ -80,8 +80,8 @@ class Exchange {
   readonly #deadline: AbortSignal;
   readonly #bodyStart = new BodyStart(BODY_START_BYTES);
   #bodyBytes = 0;
-  #ask: Ask;
-  #asks = 0;
+  #hop: Hop;
+  #hops = 0;
   /** The current request. Events from earlier ones are ignored. */
   #request: ClientRequest | null = null;
   /** The current response, once its headers have arrived. */
@@ -101,7 +101,7 @@ class Exchange {
     this.tail = new Tail(outputBytesMax, mask);
     this.#ended = ended;
     this.#deadline = AbortSignal.timeout(options.timeoutMs);
-    this.#ask = options;
+    this.#hop = options;
     this.#send(options);
   }
 
@@ -111,25 +111,25 @@ class Exchange {
   }
 
   /** `isNew` forces a new connection. */
-  #send(ask: Ask, isNew = false): void {
-    this.#ask = ask;
-    this.#asks += 1;
-    const { method, url, headers, body } = ask;
+  #send(hop: Hop, isNew = false): void {
+    this.#hop = hop;
+    this.#hops += 1;
+    const { method, url, headers, body } = hop;
     if (this.#options.isDebug) {
-      this.#say(`> ${method} ${withoutPassword(url)}\n${headers.map(([name]) => `> ${name}: …\n`).join('')}`);
+      this.#write(`> ${method} ${withoutPassword(url)}\n${headers.map(([name]) => `> ${name}: …\n`).join('')}`);
     }
     let request: ClientRequest;
     try {
-      request = this.#agents.open(ask, this.#options.tls, this.#deadline, isNew);
+      request = this.#agents.open(hop, this.#options.tls, this.#deadline, isNew);
     } catch (error) {
       this.#request = null;
-      this.#say(`http: ${messageOf(error)}\n`);
+      this.#write(`http: ${messageOf(error)}\n`);
       // `ended` must not be called from within `start`.
       return queueMicrotask(() => this.#end('failed', 'bad configuration'));
     }
     this.#request = request;
     this.#response = null;
-    request.setSocketKeepAlive(true, PROBE_MS);
+    request.setSocketKeepAlive(true, KEEP_ALIVE_PROBE_MS);
     request.on('response', (response) => this.#onResponse(request, response));
     request.on('error', (error) => this.#onBroken(request, error));
     request.on('close', () => this.#onBroken(request, new Error('the connection was closed')));
@@ -142,12 +142,12 @@ class Exchange {
     const { statusCode: status = 0, statusMessage = '', headers } = response;
     if (this.#options.isDebug) {
       const rows = Object.entries(headers).map(([name, value]) => `< ${name}: ${String(value)}\n`);
-      this.#say(`< ${status} ${statusMessage}\n${rows.join('')}`);
+      this.#write(`< ${status} ${statusMessage}\n${rows.join('')}`);
     }
-    const next = nextAsk(this.#ask, this.#options.url, this.#asks, status, headers.location);
+    const next = nextHop(this.#hop, this.#options.url, this.#hops, status, headers.location);
     if (next.type === 'answer') return this.#read(response, status);
     if (next.type === 'fault') {
-      this.#sayFault(next.text);
+      this.#writeError(next.text);
       this.#end('failed', 'request failed');
       response.destroy();
       return;
@@ -165,21 +165,21 @@ class Exchange {
       this.#bodyBytes += bytes.length;
       if (this.#options.bodyPattern !== null || this.#options.isResult) this.#bodyStart.write(bytes);
       if (this.#bodyBytes > BODY_BYTES_MAX) {
-        this.#say(`\nhttp: the response is longer than ${BODY_BYTES_MAX} bytes; the rest was not read\n`);
-        this.#judge(status);
+        this.#write(`\nhttp: the response is longer than ${BODY_BYTES_MAX} bytes; the rest was not read\n`);
+        this.#evaluate(status);
         response.destroy();
       }
     };
     readBody(response, {
       onBytes,
-      onEnd: () => this.#judge(status),
-      onUnreadable: (error) => this.#onPacked(status, error),
+      onEnd: () => this.#evaluate(status),
+      onUnreadable: (error) => this.#onDecompressionError(status, error),
     });
   }
 
-  #judge(status: number): void {
+  #evaluate(status: number): void {
     const { codesExpected, bodyPattern } = this.#options;
-    const retryInMs = retryOfAnswer(status, this.#response?.headers ?? {});
+    const retryInMs = retryOfResponse(status, this.#response?.headers ?? {});
     const said = retryInMs === undefined ? {} : { retryInMs };
     if (codesExpected.size > 0 && !codesExpected.has(status))
       return this.#end('failed', `status ${status}, expected ${[...codesExpected].join(' or ')}`, said);
@@ -189,43 +189,46 @@ class Exchange {
       if (!match) return this.#end('failed', 'body does not match expectBody', said);
     }
     const { note, reason, result } = this.#result();
-    if (note !== '') this.#say(`\n${note}`);
+    if (note !== '') this.#write(`\n${note}`);
     this.#end('succeeded', reason, { result });
   }
 
   #result(): KeptResult {
     if (!this.#options.isResult || this.#bodyBytes === 0) return NO_RESULT;
-    if (this.#bodyBytes <= BODY_START_BYTES) return keepWrittenResult(this.#bodyStart.text());
-    return leftOut('result too large', `the answer has ${this.#bodyBytes} bytes, at most ${BODY_START_BYTES} are kept`);
+    if (this.#bodyBytes <= BODY_START_BYTES) return keepRawResult(this.#bodyStart.text());
+    return omittedResult(
+      'result too large',
+      `the answer has ${this.#bodyBytes} bytes, at most ${BODY_START_BYTES} are kept`,
+    );
   }
 
   #onBroken(request: ClientRequest, error: Error): void {
     if (this.#isOver || request !== this.#request) return;
     if (this.#isCancelled) return this.#end('cancelled', '');
     if (this.#deadline.aborted) {
-      this.#sayFault(`no complete response within ${this.#options.timeoutMs / 1_000} s`);
+      this.#writeError(`no complete response within ${this.#options.timeoutMs / 1_000} s`);
       return this.#end('timed-out', `time limit of ${this.#options.timeoutMs} ms`);
     }
     // The response is complete; the error concerns only the connection or trailing bytes.
     if (this.#response?.complete) return;
     // The server closed an idle keep-alive connection, so retry on a new one.
-    if (request.reusedSocket && this.#response === null && isRepeatable(this.#ask)) {
-      this.#asks -= 1;
-      return this.#send(this.#ask, true);
+    if (request.reusedSocket && this.#response === null && isSafeMethod(this.#hop)) {
+      this.#hops -= 1;
+      return this.#send(this.#hop, true);
     }
     this.#onUnreadable(error);
   }
 
   /** The response cannot be decompressed. The request did complete, so its status decides the outcome. */
-  #onPacked(status: number, error: Error): void {
+  #onDecompressionError(status: number, error: Error): void {
     if (this.#isOver) return;
-    this.#say(`\nhttp: the rest of the response is omitted because it cannot be decompressed: ${messageOf(error)}\n`);
-    this.#judge(status);
+    this.#write(`\nhttp: the rest of the response is omitted because it cannot be decompressed: ${messageOf(error)}\n`);
+    this.#evaluate(status);
   }
 
   #onUnreadable(error: Error): void {
     if (this.#isOver) return;
-    this.#sayFault(messageOf(error));
+    this.#writeError(messageOf(error));
     this.#end('failed', 'request failed');
   }
 
@@ -236,11 +239,11 @@ class Exchange {
   }
 
   /** Includes only the origin, because the path and credentials may be secret. */
-  #sayFault(text: string): void {
-    this.#say(`http: ${this.#ask.method} ${this.#ask.url.origin}: ${text}\n`);
+  #writeError(text: string): void {
+    this.#write(`http: ${this.#hop.method} ${this.#hop.url.origin}: ${text}\n`);
   }
 
-  #say(text: string): void {
+  #write(text: string): void {
     this.tail.write(Buffer.from(text, 'utf8'));
   }
 }

@@ -2,22 +2,22 @@
 import type { HttpOptions } from '../../jobs/options/http-options.ts';
 
 /** One request in a chain of redirects. */
-export type Ask = Pick<HttpOptions, 'method' | 'url' | 'headers' | 'body'>;
+export type Hop = Pick<HttpOptions, 'method' | 'url' | 'headers' | 'body'>;
 
 export type Next =
-  | { readonly type: 'ask'; readonly ask: Ask }
+  | { readonly type: 'ask'; readonly ask: Hop }
   /** This response is final. */
   | { readonly type: 'answer' }
   | { readonly type: 'fault'; readonly text: string };
 
 /** Maximum requests per attempt, including the first. */
-export const ASKS_MAX = 10;
+export const HOPS_MAX = 10;
 
 /** `asks` is the number of requests made, including this one. `first` is the original URL. */
-export function nextAsk(ask: Ask, first: URL, asks: number, status: number, location: string | undefined): Next {
+export function nextHop(hop: Hop, first: URL, hops: number, status: number, location: string | undefined): Next {
   if (!REDIRECTS.has(status) || location === undefined || location === '') return { type: 'answer' };
-  if (asks >= ASKS_MAX) return { type: 'fault', text: `stopped after ${ASKS_MAX} requests: too many redirects` };
-  const url = URL.canParse(location, ask.url.href) ? new URL(location, ask.url) : undefined;
+  if (hops >= HOPS_MAX) return { type: 'fault', text: `stopped after ${HOPS_MAX} requests: too many redirects` };
+  const url = URL.canParse(location, hop.url.href) ? new URL(location, hop.url) : undefined;
   if (url === undefined || (url.protocol !== 'http:' && url.protocol !== 'https:')) {
     return {
       type: 'fault',
@@ -25,20 +25,20 @@ export function nextAsk(ask: Ask, first: URL, asks: number, status: number, loca
     };
   }
   const keepsBody = REDIRECTS_WITH_BODY.has(status);
-  const method = keepsBody || ask.method === 'HEAD' ? ask.method : 'GET';
+  const method = keepsBody || hop.method === 'HEAD' ? hop.method : 'GET';
   // Headers are copied from the previous request, so one that was dropped stays dropped.
-  const headers = ask.headers.filter(([header]) => {
+  const headers = hop.headers.filter(([header]) => {
     const name = header.toLowerCase();
-    if (name === 'host') return url.host === ask.url.host;
-    if (OF_BODY.has(name)) return keepsBody;
-    return !SECRETS.has(name) || isWithin(url.hostname, first.hostname);
+    if (name === 'host') return url.host === hop.url.host;
+    if (BODY_HEADERS.has(name)) return keepsBody;
+    return !SENSITIVE_HEADERS.has(name) || isWithin(url.hostname, first.hostname);
   });
-  return { type: 'ask', ask: { method, url, headers, body: keepsBody ? ask.body : '' } };
+  return { type: 'ask', ask: { method, url, headers, body: keepsBody ? hop.body : '' } };
 }
 
 /** True for read-only methods, which are safe to resend when delivery is uncertain. */
-export function isRepeatable({ method }: Ask): boolean {
-  return READING.has(method.toUpperCase());
+export function isSafeMethod({ method }: Hop): boolean {
+  return SAFE_METHODS.has(method.toUpperCase());
 }
 
 /** True for the same host or a subdomain, on any port. */
@@ -48,8 +48,8 @@ function isWithin(host: string, parent: string): boolean {
 
 const REDIRECTS: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 const REDIRECTS_WITH_BODY: ReadonlySet<number> = new Set([307, 308]);
-const READING: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE']);
-const SECRETS: ReadonlySet<string> = new Set([
+const SAFE_METHODS: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE']);
+const SENSITIVE_HEADERS: ReadonlySet<string> = new Set([
   'authorization',
   'cookie',
   'cookie2',
@@ -57,7 +57,7 @@ const SECRETS: ReadonlySet<string> = new Set([
   'proxy-authorization',
   'www-authenticate',
 ]);
-const OF_BODY: ReadonlySet<string> = new Set([
+const BODY_HEADERS: ReadonlySet<string> = new Set([
   'content-encoding',
   'content-language',
   'content-length',

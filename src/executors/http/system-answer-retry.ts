@@ -1,18 +1,18 @@
 import { retryAfterMs } from '../../base/system-retry-after.ts';
-import type { SaidRetry } from '../../jobs/execution.ts';
-import { longestRetryMs, readSaidRetry } from '../../jobs/retry.ts';
+import type { RetryHint } from '../../jobs/execution.ts';
+import { capRetryDelayMs, readRetryHint } from '../../jobs/retry.ts';
 
 const BUSY: ReadonlySet<number> = new Set([429, 503]);
 
-interface AnswerHeaders {
+interface RetryHeaders {
   readonly 'retry-after'?: string | undefined;
   readonly 'carillon-retry'?: string | string[] | undefined;
 }
 
 /** Returns the retry instruction in a response's headers, or undefined if there is none. */
-export function retryOfAnswer(status: number, headers: AnswerHeaders): SaidRetry | undefined {
-  const said = readSaidRetry(headers['carillon-retry']);
-  if (said !== undefined || !BUSY.has(status)) return said;
+export function retryOfResponse(status: number, headers: RetryHeaders): RetryHint | undefined {
+  const hint = readRetryHint(headers['carillon-retry']);
+  if (hint !== undefined || !BUSY.has(status)) return hint;
   const delayMs = retryAfterMs(headers['retry-after'], Date.now()) ?? 0;
-  return delayMs > 0 ? longestRetryMs(delayMs) : undefined;
+  return delayMs > 0 ? capRetryDelayMs(delayMs) : undefined;
 }

@@ -3,11 +3,11 @@ import type { ClientRequest, Agent as HttpAgent } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { isIP } from 'node:net';
 import { createSecureContext } from 'node:tls';
-import { setLast } from '../../base/set-last.ts';
+import { lruSet } from '../../base/set-last.ts';
 import { http } from '../../base/system-http.ts';
-import { ADDRESS_MS, fileStamp, trustedAuthorities } from '../../base/system-outgoing.ts';
+import { CONNECT_ATTEMPT_MS, fileStamp, trustedCas } from '../../base/system-outgoing.ts';
 import type { TlsOptions } from '../../jobs/options/http-options.ts';
-import { type Ask, isRepeatable } from './http-redirect.ts';
+import { type Hop, isSafeMethod } from './http-redirect.ts';
 
 /** Idle connections kept per host. */
 const IDLE_SOCKETS_MAX = 16;
@@ -45,22 +45,22 @@ export class HttpAgents {
   }
 
   /** Throws if a TLS file is unreadable or a header is invalid. `isNew` forces a new connection. */
-  open(ask: Ask, tls: TlsOptions, signal: AbortSignal, isNew: boolean): ClientRequest {
-    const isOnce = isNew || !isRepeatable(ask);
-    const { method, url } = ask;
+  open(hop: Hop, tls: TlsOptions, signal: AbortSignal, isNew: boolean): ClientRequest {
+    const isOnce = isNew || !isSafeMethod(hop);
+    const { method, url } = hop;
     const options = {
       method,
-      headers: sentHeaders(ask, this.#userAgent),
+      headers: sentHeaders(hop, this.#userAgent),
       signal,
       maxHeaderSize: HEADER_BYTES_MAX,
       // Many small servers end lines with a bare LF or send the length twice.
       insecureHTTPParser: true,
-      autoSelectFamilyAttemptTimeout: ADDRESS_MS,
+      autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS,
     };
     if (url.protocol === 'http:') return http.request(url, { ...options, agent: isOnce ? false : this.#plain });
     const key = tlsKey(tls);
     const agent = this.#tls.get(key) ?? tlsAgent(tls, this.#idleMs);
-    setLast(this.#tls, key, agent, TLS_AGENTS_MAX);
+    lruSet(this.#tls, key, agent, TLS_AGENTS_MAX);
     const { rejectUnauthorized, secureContext } = agent.options;
     const connection = isOnce ? { agent: false, rejectUnauthorized, secureContext } : { agent };
     // Otherwise Node derives SNI from the `Host` header, which may be a virtual host without a certificate.
@@ -78,7 +78,7 @@ export class HttpAgents {
 function tlsKey(tls: TlsOptions): string {
   const { rootsFile, certificateFile, keyFile } = tls;
   const stamps = [rootsFile, certificateFile, keyFile].map((path) => (path === '' ? '' : fileStamp(path)));
-  return JSON.stringify([tls, stamps, rootsFile === '' ? trustedAuthorities().stamp : '']);
+  return JSON.stringify([tls, stamps, rootsFile === '' ? trustedCas().stamp : '']);
 }
 
 function tlsAgent(tls: TlsOptions, idleMs: number): HttpsAgent {
@@ -89,7 +89,7 @@ function tlsAgent(tls: TlsOptions, idleMs: number): HttpsAgent {
     rejectUnauthorized: tls.verifyPeer,
     // Created once, because loading all CAs takes about 30 ms.
     secureContext: createSecureContext({
-      ca: tls.rootsFile === '' ? trustedAuthorities().certificates : readFileSync(tls.rootsFile),
+      ca: tls.rootsFile === '' ? trustedCas().certificates : readFileSync(tls.rootsFile),
       // As in Go and curl, the file may contain the server's own certificate or an intermediate CA.
       allowPartialTrustChain: true,
       ...(tls.certificateFile === '' ? {} : { cert: readFileSync(tls.certificateFile) }),
@@ -99,13 +99,13 @@ function tlsAgent(tls: TlsOptions, idleMs: number): HttpsAgent {
 }
 
 /** Returns the job's headers plus the defaults that Go's client and curl add. */
-function sentHeaders({ method, headers, body }: Ask, userAgent: string): Record<string, string | string[]> {
+function sentHeaders({ method, headers, body }: Hop, userAgent: string): Record<string, string | string[]> {
   const sent = new Map<string, { readonly name: string; readonly values: string[] }>();
   for (const [name, value] of headers) {
     const key = name.toLowerCase();
-    if (OF_LENGTH.has(key)) continue;
+    if (FRAMING_HEADERS.has(key)) continue;
     const before = sent.get(key);
-    if (before === undefined || ONCE.has(key)) sent.set(key, { name, values: [value] });
+    if (before === undefined || SINGLE_VALUE_HEADERS.has(key)) sent.set(key, { name, values: [value] });
     else before.values.push(value);
   }
   const add = (name: string, value: string): void => {
@@ -122,6 +122,6 @@ function sentHeaders({ method, headers, body }: Ask, userAgent: string): Record<
 }
 
 /** Always derived from the actual body. Values copied into a job from a browser or another request would be wrong. */
-const OF_LENGTH: ReadonlySet<string> = new Set(['content-length', 'transfer-encoding', 'trailer']);
+const FRAMING_HEADERS: ReadonlySet<string> = new Set(['content-length', 'transfer-encoding', 'trailer']);
 /** Servers reject duplicates of these headers. */
-const ONCE: ReadonlySet<string> = new Set(['host', 'user-agent', 'content-type', 'authorization']);
+const SINGLE_VALUE_HEADERS: ReadonlySet<string> = new Set(['host', 'user-agent', 'content-type', 'authorization']);

@@ -12,8 +12,8 @@ export interface BodyReader {
 
 /** Reads a response body, decompressing it if necessary. */
 export function readBody(response: IncomingMessage, { onBytes, onEnd, onUnreadable }: BodyReader): void {
-  const unpacker = UNPACKERS.get(response.headers['content-encoding']?.toLowerCase() ?? '')?.();
-  if (unpacker === undefined) {
+  const decompressor = DECOMPRESSORS.get(response.headers['content-encoding']?.toLowerCase() ?? '')?.();
+  if (decompressor === undefined) {
     response.on('data', onBytes).on('end', onEnd);
     return;
   }
@@ -22,12 +22,12 @@ export function readBody(response: IncomingMessage, { onBytes, onEnd, onUnreadab
     isEmpty = false;
   });
   // A response without a body, such as one to HEAD, may still declare an encoding.
-  unpacker.on('error', (error) => (isEmpty ? onEnd() : onUnreadable(error)));
-  response.pipe(unpacker).on('data', onBytes).on('end', onEnd);
+  decompressor.on('error', (error) => (isEmpty ? onEnd() : onUnreadable(error)));
+  response.pipe(decompressor).on('data', onBytes).on('end', onEnd);
 }
 
 /** Like Go, we request only gzip by default. A job may request the others. */
-const UNPACKERS = new Map([
+const DECOMPRESSORS = new Map([
   ['gzip', createGunzip],
   ['x-gzip', createGunzip],
   ['deflate', createInflate],
@@ -45,10 +45,10 @@ export class BodyStart {
   }
 
   write(bytes: Uint8Array): void {
-    const room = this.#bytesMax - this.#bytes;
-    if (room <= 0) return;
+    const freeBytes = this.#bytesMax - this.#bytes;
+    if (freeBytes <= 0) return;
     // Copy a truncated chunk so that the rest of it can be freed.
-    const part = bytes.length <= room ? bytes : Uint8Array.from(bytes.subarray(0, room));
+    const part = bytes.length <= freeBytes ? bytes : Uint8Array.from(bytes.subarray(0, freeBytes));
     this.#parts.push(part);
     this.#bytes += part.length;
   }

@@ -8,11 +8,11 @@
  *   {"type": "error", "text": "no such customer", "retry": false}
  */
 import { compactJson, membersOf } from '../../base/json-parts.ts';
-import { REASON_CHARACTERS_MAX, type SaidRetry } from '../../jobs/execution.ts';
-import { readSaidRetry, SAID_RETRY } from '../../jobs/retry.ts';
+import { REASON_CHARACTERS_MAX, type RetryHint } from '../../jobs/execution.ts';
+import { RETRY_HINT_SYNTAX, readRetryHint } from '../../jobs/retry.ts';
 import { progressOf, progressText, type WorkProgress } from '../../jobs/work-progress.ts';
 import type { Ending } from '../executor.ts';
-import { type KeptResult, keepResult, leftOut, NO_RESULT } from '../result-limits.ts';
+import { type KeptResult, keepResult, NO_RESULT, omittedResult } from '../result-limits.ts';
 
 /** Longer lines are always treated as output. */
 const LINE_BYTES_MAX = 1024 * 1024;
@@ -33,12 +33,12 @@ export class ProgramMessages {
   readonly #write: (bytes: Uint8Array) => void;
   readonly #onProgress: (progress: WorkProgress) => void;
   /** The buffered start of a line that may be a message. */
-  #held: Uint8Array[] = [];
-  #heldBytes = 0;
-  #isLineBegun = false;
+  #buffered: Uint8Array[] = [];
+  #bufferedBytes = 0;
+  #isMidLine = false;
   #result: KeptResult = NO_RESULT;
   #error = '';
-  #retryInMs: SaidRetry | undefined;
+  #retryInMs: RetryHint | undefined;
 
   constructor(write: (bytes: Uint8Array) => void, onProgress: (progress: WorkProgress) => void) {
     this.#write = write;
@@ -50,13 +50,13 @@ export class ProgramMessages {
     for (let from = 0; from < bytes.length; ) {
       const end = bytes.indexOf(LINE_END, from);
       const to = end < 0 ? bytes.length : end + 1;
-      const isHeld = this.#heldBytes > 0 || (!this.#isLineBegun && bytes[from] === BRACE);
-      if (isHeld) {
+      const isBuffered = this.#bufferedBytes > 0 || (!this.#isMidLine && bytes[from] === BRACE);
+      if (isBuffered) {
         if (from > passFrom) this.#write(bytes.subarray(passFrom, from));
-        this.#hold(bytes.subarray(from, to), end >= 0);
+        this.#buffer(bytes.subarray(from, to), end >= 0);
         passFrom = to;
       }
-      this.#isLineBegun = end < 0;
+      this.#isMidLine = end < 0;
       from = to;
     }
     if (passFrom < bytes.length) this.#write(bytes.subarray(passFrom));
@@ -65,60 +65,61 @@ export class ProgramMessages {
   /** Returns what the program reported about its outcome. Call once its output has ended. */
   end(hasSucceeded: boolean): Partial<Ending> {
     // The last line may lack a newline.
-    if (this.#heldBytes > 0) {
-      this.#hold(new Uint8Array(0), true);
-      this.#isLineBegun = false;
+    if (this.#bufferedBytes > 0) {
+      this.#buffer(new Uint8Array(0), true);
+      this.#isMidLine = false;
     }
     const retryInMs = this.#retryInMs;
     const retry = retryInMs === undefined ? {} : { retryInMs };
     if (this.#error !== '') return { outcome: 'failed', reason: this.#error, ...retry };
     if (!hasSucceeded) return {};
     const { note, ...kept } = this.#result;
-    if (note !== '') this.#say(this.#isLineBegun ? `\n${note}` : note);
+    if (note !== '') this.#writeLine(this.#isMidLine ? `\n${note}` : note);
     return kept;
   }
 
-  #hold(bytes: Uint8Array, isWhole: boolean): void {
-    this.#held.push(bytes);
-    this.#heldBytes += bytes.length;
-    if (!isWhole && this.#heldBytes <= LINE_BYTES_MAX) return;
-    const line = Buffer.concat(this.#held);
-    this.#held = [];
-    this.#heldBytes = 0;
+  #buffer(bytes: Uint8Array, isWhole: boolean): void {
+    this.#buffered.push(bytes);
+    this.#bufferedBytes += bytes.length;
+    if (!isWhole && this.#bufferedBytes <= LINE_BYTES_MAX) return;
+    const line = Buffer.concat(this.#buffered);
+    this.#buffered = [];
+    this.#bufferedBytes = 0;
     if (!isWhole && LONG_RESULT.test(line.toString('latin1', 0, LONG_RESULT_BYTES))) {
-      this.#result = leftOut('result too large', `its line has more than ${LINE_BYTES_MAX} bytes`);
+      this.#result = omittedResult('result too large', `its line has more than ${LINE_BYTES_MAX} bytes`);
     }
-    if (!isWhole || !this.#heed(messageIn(line), line)) this.#write(line);
+    if (!isWhole || !this.#handle(messageIn(line), line)) this.#write(line);
   }
 
   /** Returns false if the line is not a known message. */
-  #heed({ type, text, percent, retry }: Message, line: Buffer): boolean {
+  #handle({ type, text, percent, retry }: Message, line: Buffer): boolean {
     switch (type) {
       case 'progress': {
         const progress = progressOf(percent, textOf(text));
         this.#onProgress(progress);
-        this.#say(progressText({ ...progress, text: textOf(text) }));
+        this.#writeLine(progressText({ ...progress, text: textOf(text) }));
         return true;
       }
       case 'output':
-        this.#say(textOf(text));
+        this.#writeLine(textOf(text));
         return true;
       case 'result':
         // Keep the original text, because parsing would round large numbers.
         this.#result = keepResult(() => compactJson(membersOf(line.toString()).get('value') ?? 'null'));
         return true;
       case 'error':
-        this.#say(textOf(text));
+        this.#writeLine(textOf(text));
         this.#error = textOf(text).trim().slice(0, REASON_CHARACTERS_MAX) || 'error';
-        this.#retryInMs = readSaidRetry(retry);
-        if (retry !== undefined && this.#retryInMs === undefined) this.#say(`carillon: retry must be ${SAID_RETRY}`);
+        this.#retryInMs = readRetryHint(retry);
+        if (retry !== undefined && this.#retryInMs === undefined)
+          this.#writeLine(`carillon: retry must be ${RETRY_HINT_SYNTAX}`);
         return true;
       default:
         return false;
     }
   }
 
-  #say(text: string): void {
+  #writeLine(text: string): void {
     if (text !== '') this.#write(Buffer.from(text.endsWith('\n') ? text : `${text}\n`));
   }
 }

@@ -1,6 +1,6 @@
 import { writeInstant } from '../../jobs/instant.ts';
 import { JOB_DEFAULTS } from '../../jobs/job-fields.ts';
-import { faultsText } from '../../jobs/options/faults-text.ts';
+import { formatOptionErrors } from '../../jobs/options/faults-text.ts';
 import type { ProgramManifest, ProgramValues } from '../../jobs/options/program-kind.ts';
 import { readByTable } from '../../jobs/options/read-options.ts';
 import type { Task } from '../executor.ts';
@@ -22,7 +22,7 @@ export function programWorkOf(
 ): ChildWork | string {
   const { execution, run, job, attempt, fence, scheduledAtMs, executor, graceMs, outputBytesMax } = task;
   const read = readByTable(executor, kind, task.config);
-  if (read.type === 'faults') return faultsText(executor, read.faults, task.masked);
+  if (read.type === 'faults') return formatOptionErrors(executor, read.faults, task.masked);
   const { timeout: timeoutMs, mem_limit: memoryBytesMax, payload, ...own } = read.options as ProgramValues;
   const options = Object.fromEntries(Object.entries(own).filter(([, value]) => value !== null && value !== ''));
   const scheduledAt = scheduledAtMs === null ? null : writeInstant(scheduledAtMs);

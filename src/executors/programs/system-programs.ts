@@ -28,7 +28,7 @@ export function readPrograms(directory: string, log: Log): ReadonlyMap<string, P
 }
 
 /** Whether the program is installed. A server with only the manifest can still validate job options. */
-export function isThere({ words, directory }: Program): boolean {
+export function isProgramInstalled({ words, directory }: Program): boolean {
   return findProgram(words[0], process.env['PATH'] ?? '', directory) !== undefined;
 }
 
@@ -49,9 +49,9 @@ function readProgram(directory: string, name: string): Program | string {
   if (Object.hasOwn(EXECUTORS, name)) return `Carillon has an executor ${name} of its own: choose another name`;
   const file = join(directory, `${name}.json`);
   try {
-    const facts = statSync(file);
-    if (!facts.isFile()) return 'it is not a file';
-    if (facts.size > MANIFEST_BYTES_MAX) return `it has more than ${MANIFEST_BYTES_MAX} bytes`;
+    const stats = statSync(file);
+    if (!stats.isFile()) return 'it is not a file';
+    if (stats.size > MANIFEST_BYTES_MAX) return `it has more than ${MANIFEST_BYTES_MAX} bytes`;
     const read = readManifest(name, JSON.parse(decodeText(readFileSync(file), 'the manifest')) as Json);
     if (read.type === 'manifest') return { ...read.manifest, directory };
     return read.faults

@@ -36,7 +36,7 @@ export function cancelledFinish(execution: string, nowMs: number): Finish {
 }
 
 /** The finish of an attempt that cannot run on this node. `text` becomes its output. */
-export function impossibleFinish(
+export function unrunnableFinish(
   execution: string,
   { reason, text }: { readonly reason: string; readonly text: string },
   nowMs: number,

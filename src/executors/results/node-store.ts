@@ -12,7 +12,7 @@ import { endOfPrefix, type PutWrite, type Row, type Storage } from '../../store/
 import type { ExecuteItem, Finish } from '../protocol.ts';
 
 /** Records that this node started an attempt. */
-export interface StartedMark {
+export interface StartRecord {
   readonly execution: string;
   readonly fence: number;
   /** Null if the row was corrupt and only the execution ID is known. */
@@ -26,19 +26,19 @@ export interface StartedMark {
 /** The state left by an earlier boot. */
 export interface NodeStoreState {
   /** Attempts without a result. Their processes are gone, so they are lost. */
-  readonly marks: readonly StartedMark[];
+  readonly marks: readonly StartRecord[];
   readonly finishes: readonly Finish[];
 }
 
 const ROW_VERSION = 1;
 const SCAN_ROWS = 1_000;
 
-export const markKey = (execution: string): string => `started/${execution}`;
+export const startRecordKey = (execution: string): string => `started/${execution}`;
 export const finishKey = (execution: string): string => `outbox/${execution}`;
 export const tailKey = (execution: string): string => `tail/${execution}`;
 
-export function putMark({ execution, ...rest }: StartedMark): PutWrite {
-  return { type: 'put', key: markKey(execution), value: encode(rest) };
+export function putStartRecord({ execution, ...rest }: StartRecord): PutWrite {
+  return { type: 'put', key: startRecordKey(execution), value: encode(rest) };
 }
 
 export function putFinish(finish: Finish): PutWrite {
@@ -51,21 +51,21 @@ export function putFinish(finish: Finish): PutWrite {
  */
 export async function openNodeStore(storage: Storage): Promise<NodeStoreState> {
   const finishes: Finish[] = [];
-  const marks: StartedMark[] = [];
+  const marks: StartRecord[] = [];
   for (const { execution, content } of await readAll<{ finish: Finish }>(storage, finishKey(''))) {
     if (content?.finish?.execution === execution) finishes.push(content.finish);
-    else marks.push(damagedMark(execution));
+    else marks.push(corruptStartRecord(execution));
   }
   const finished = new Set([...finishes, ...marks].map(({ execution }) => execution));
-  for (const { execution, content } of await readAll<StartedMark>(storage, markKey(''))) {
+  for (const { execution, content } of await readAll<StartRecord>(storage, startRecordKey(''))) {
     if (finished.has(execution)) continue;
     const isWhole = content?.run !== undefined && (content.item?.execution ?? execution) === execution;
-    marks.push(isWhole ? { ...(content as StartedMark), execution } : damagedMark(execution));
+    marks.push(isWhole ? { ...(content as StartRecord), execution } : corruptStartRecord(execution));
   }
   return { marks, finishes };
 }
 
-function damagedMark(execution: string): StartedMark {
+function corruptStartRecord(execution: string): StartRecord {
   return { execution, fence: 0, startedAtMs: null, job: '', run: '' };
 }
 
@@ -99,8 +99,8 @@ async function readAll<Content>(storage: Storage, prefix: string): Promise<reado
     if (row === undefined) return { execution, content: undefined };
     const { version, ...content } = row;
     if (version !== ROW_VERSION) {
-      const words = `row ${key} has version ${version}, this build knows ${ROW_VERSION}; start a newer one`;
-      throw new CodedError('newer-directory', `node store: ${words}`);
+      const message = `row ${key} has version ${version}, this build knows ${ROW_VERSION}; start a newer one`;
+      throw new CodedError('newer-directory', `node store: ${message}`);
     }
     return { execution, content: content as Partial<Content> };
   });

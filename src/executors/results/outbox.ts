@@ -11,10 +11,10 @@
 import type { ActorContext } from '../../actors/actor.ts';
 import { rateLimited } from '../../base/rate-limited.ts';
 import type { Log } from '../../base/telemetry.ts';
-import type { ExecutorActorOptions, ExecutorAnswer, ExecutorMessage } from '../executor-message.ts';
+import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from '../executor-message.ts';
 import { type Finish, outputMessage } from '../protocol.ts';
 import { cancelledFinish, logEnd, lostFinish } from './finishes.ts';
-import { finishKey, markKey, type NodeStoreState, putFinish, tailKey } from './node-store.ts';
+import { finishKey, type NodeStoreState, putFinish, startRecordKey, tailKey } from './node-store.ts';
 import { TailCopies } from './tail-copies.ts';
 import { TOMBSTONE_LIMITS, Tombstones } from './tombstones.ts';
 import type { WriteBehind } from './write-behind.ts';
@@ -35,7 +35,7 @@ const FORGOTTEN_MS = 10_000;
 const LINES_PER_MINUTE = 1;
 
 export interface OutboxOptions extends ExecutorActorOptions {
-  readonly context: ActorContext<ExecutorMessage, ExecutorAnswer>;
+  readonly context: ActorContext<ExecutorMessage, ExecutorReply>;
   readonly writes: WriteBehind;
   readonly leader: () => string | null;
 }
@@ -49,7 +49,7 @@ interface Entry {
 
 export class Outbox {
   readonly #options: OutboxOptions;
-  readonly #context: ActorContext<ExecutorMessage, ExecutorAnswer>;
+  readonly #context: ActorContext<ExecutorMessage, ExecutorReply>;
   readonly #entries = new Map<string, Entry>();
   /** Least recently sent first. */
   readonly #unacknowledged = new Map<string, Entry>();
@@ -59,7 +59,7 @@ export class Outbox {
   readonly #log: Pick<Log, 'warn'>;
   #servers: readonly string[] = [];
   #bytes = 0;
-  #isSendAsked = false;
+  #isSendScheduled = false;
 
   constructor(options: OutboxOptions) {
     this.#options = options;
@@ -81,10 +81,10 @@ export class Outbox {
   /** Adopts the results of an earlier boot, and reports the attempts that it left running as lost. */
   takeOver({ finishes, marks }: NodeStoreState): void {
     for (const finish of finishes) this.#add(finish);
-    for (const mark of marks) {
-      const finish = lostFinish(mark, 'node-restarted', this.#context.clock.now());
-      logEnd(this.#context.log, finish, mark.job, mark.run);
-      this.#options.writes.undo(markKey(mark.execution));
+    for (const record of marks) {
+      const finish = lostFinish(record, 'node-restarted', this.#context.clock.now());
+      logEnd(this.#context.log, finish, record.job, record.run);
+      this.#options.writes.undo(startRecordKey(record.execution));
       this.owe(finish);
     }
   }
@@ -97,7 +97,7 @@ export class Outbox {
     if (output !== undefined && finish.storedBytes > 0) {
       writes.put({ type: 'put', key: tailKey(finish.execution), value: output });
     }
-    this.#askSend();
+    this.#scheduleSend();
   }
 
   /** Reports an execution's outcome again because the leader asked. Returns false if the execution is unknown. */
@@ -108,13 +108,13 @@ export class Outbox {
       entry.nextFinishMs = 0;
       this.#unacknowledged.set(execution, entry);
       this.#spare.delete(execution);
-      this.#askSend();
+      this.#scheduleSend();
       return true;
     }
-    const stone = this.#tombstones.get(execution);
-    if (stone?.why === 'cancelled') this.owe(cancelledFinish(execution, this.#context.clock.now()));
-    if (stone?.why === 'over') this.#doubt(execution, stone.sinceMs);
-    return stone !== undefined;
+    const tombstone = this.#tombstones.get(execution);
+    if (tombstone?.why === 'cancelled') this.owe(cancelledFinish(execution, this.#context.clock.now()));
+    if (tombstone?.why === 'over') this.#reportIfForgotten(execution, tombstone.sinceMs);
+    return tombstone !== undefined;
   }
 
   /**
@@ -122,7 +122,7 @@ export class Outbox {
    * keeps asking, its log was restored from an older backup and nothing else would ever end the execution, so report it
    * as lost. If that guess is wrong, the committed finish wins.
    */
-  #doubt(execution: string, sinceMs: number): void {
+  #reportIfForgotten(execution: string, sinceMs: number): void {
     const { clock } = this.#context;
     if (clock.monotonic() - sinceMs < FORGOTTEN_MS) return;
     this.#log.warn('the servers have forgotten a committed result: were they restored from a backup?', {
@@ -188,7 +188,7 @@ export class Outbox {
 
   /** Sends what is due, in bounded messages and bursts. Called on `send` and on each tick. */
   send(): void {
-    this.#isSendAsked = false;
+    this.#isSendScheduled = false;
     this.#sendFinishes();
     this.#sendTails();
   }
@@ -235,9 +235,9 @@ export class Outbox {
     this.#tombstones.add(execution, 'over', this.#context.clock.monotonic());
   }
 
-  #askSend(): void {
-    if (this.#isSendAsked) return;
-    this.#isSendAsked = true;
+  #scheduleSend(): void {
+    if (this.#isSendScheduled) return;
+    this.#isSendScheduled = true;
     this.#context.self.send({ type: 'send' });
   }
 

@@ -13,16 +13,16 @@
 import type { Actor, ActorContext, Reply } from '../../actors/actor.ts';
 import { unreachable } from '../../base/errors.ts';
 import { endOfPrefix, type Row, type ScanRange, type Storage, type Write } from '../../store/storage.ts';
-import type { OutputPart, PartWanted } from '../executor.ts';
+import type { OutputPart, OutputRange } from '../executor.ts';
 import {
-  type BetweenOutputs,
-  isWhole,
+  isIntact,
   type OutputChunk,
+  type OutputPeerMessage,
   type OutputStored,
-  type PartAnswer,
-  type PartQuestion,
+  type PartRequest,
+  type PartResponse,
 } from '../protocol.ts';
-import { type OutputQuestion, OutputSearch, PartQuestions } from './output-search.ts';
+import { type OutputRequest, OutputSearch, PartRequests } from './output-search.ts';
 import {
   deleteOutput,
   hasOutput,
@@ -40,15 +40,15 @@ export type OutputMessage =
   /** Deletes all tails of a deleted job. */
   | { readonly type: 'forget-job'; readonly uid: string }
   /** Replies with `output`. */
-  | (OutputQuestion & { readonly type: 'find' })
-  | { readonly type: 'from-server'; readonly server: string; readonly message: BetweenOutputs }
+  | (OutputRequest & { readonly type: 'find' })
+  | { readonly type: 'from-server'; readonly server: string; readonly message: OutputPeerMessage }
   /** Replies with `part`. */
-  | { readonly type: 'read'; readonly node: string; readonly wanted: PartWanted }
-  | PartAnswer
+  | { readonly type: 'read'; readonly node: string; readonly wanted: OutputRange }
+  | PartResponse
   /** Internal: runs a timer or storage callback in the actor's turn. */
   | { readonly type: 'turn'; readonly run: () => void };
 
-export type OutputAnswer =
+export type OutputReply =
   /** Reply to `find`; null if no server that responded in time has the tail. */
   | { readonly type: 'output'; readonly bytes: Uint8Array | null }
   /** Reply to `read`; null if the node has no such output or does not respond. */
@@ -60,11 +60,11 @@ export interface OutputActorOptions {
   /** The `output/` store. */
   readonly storage: Storage;
   /** Fire and forget: the node resends its tail until the acknowledgement arrives. */
-  readonly toNode: (node: string, message: OutputStored | PartQuestion) => void;
+  readonly toNode: (node: string, message: OutputStored | PartRequest) => void;
   /** The other servers. */
   readonly others: () => readonly string[];
   /** Sends to another server's output actor. Delivery is not guaranteed. */
-  readonly toServer: (server: string, message: BetweenOutputs) => void;
+  readonly toServer: (server: string, message: OutputPeerMessage) => void;
   /** Whether this server's stored state shows the job as deleted. False for a job it does not know yet. */
   readonly isGone: (uid: string) => boolean;
   /** Default 10 MB. */
@@ -88,13 +88,13 @@ interface Pending {
 
 export function createOutputActor(
   options: OutputActorOptions,
-): (context: ActorContext<OutputMessage, OutputAnswer>) => Actor<OutputMessage, OutputAnswer> {
+): (context: ActorContext<OutputMessage, OutputReply>) => Actor<OutputMessage, OutputReply> {
   return (context) => new OutputActor(options, context);
 }
 
-class OutputActor implements Actor<OutputMessage, OutputAnswer> {
+class OutputActor implements Actor<OutputMessage, OutputReply> {
   readonly #options: OutputActorOptions;
-  readonly #context: ActorContext<OutputMessage, OutputAnswer>;
+  readonly #context: ActorContext<OutputMessage, OutputReply>;
   readonly #jobBytesMax: number;
   /** Tails that are not durable yet, by execution. The first ones may be in the batch being written. */
   readonly #pending = new Map<string, Pending>();
@@ -103,20 +103,20 @@ class OutputActor implements Actor<OutputMessage, OutputAnswer> {
   readonly #trims = new Map<string, number>();
   #isBusy = false;
   readonly #search: OutputSearch;
-  readonly #parts: PartQuestions;
+  readonly #parts: PartRequests;
   #sweepFrom = JOB_PREFIX;
 
-  constructor(options: OutputActorOptions, context: ActorContext<OutputMessage, OutputAnswer>) {
+  constructor(options: OutputActorOptions, context: ActorContext<OutputMessage, OutputReply>) {
     this.#options = options;
     this.#context = context;
     this.#jobBytesMax = options.jobBytesMax ?? JOB_BYTES_MAX;
     const read = (execution: string) => this.#pending.get(execution)?.bytes ?? readOutput(options.storage, execution);
     this.#search = new OutputSearch({ ...options, read, after: (delayMs, run) => this.#after(delayMs, run) });
-    this.#parts = new PartQuestions({ ...options, after: (delayMs, run) => this.#after(delayMs, run) });
+    this.#parts = new PartRequests({ ...options, after: (delayMs, run) => this.#after(delayMs, run) });
     this.#sweepLater();
   }
 
-  receive(message: OutputMessage, reply: Reply<OutputAnswer>): void {
+  receive(message: OutputMessage, reply: Reply<OutputReply>): void {
     switch (message.type) {
       case 'chunk':
         this.#onChunk(message.node, message.chunk);
@@ -142,9 +142,9 @@ class OutputActor implements Actor<OutputMessage, OutputAnswer> {
   #onChunk(node: string, chunk: OutputChunk): void {
     const { execution, bytes } = chunk;
     if (this.#pending.has(execution)) return;
-    if (hasOutput(this.#options.storage, execution)) return this.#sayStored(execution, node);
+    if (hasOutput(this.#options.storage, execution)) return this.#acknowledge(execution, node);
     // Drop a corrupt tail; the node resends it.
-    if (!isWhole(chunk)) return;
+    if (!isIntact(chunk)) return;
     this.#search.arrived(execution, bytes);
     if (this.#pendingBytes + bytes.length > PENDING_BYTES_MAX) {
       // The disk is falling behind. The node keeps the tail and resends it.
@@ -204,7 +204,7 @@ class OutputActor implements Actor<OutputMessage, OutputAnswer> {
       this.#pendingBytes -= bytes;
       for (const [execution, node] of batch) {
         this.#pending.delete(execution);
-        this.#sayStored(execution, node);
+        this.#acknowledge(execution, node);
       }
     });
   }
@@ -257,7 +257,7 @@ class OutputActor implements Actor<OutputMessage, OutputAnswer> {
     this.#context.self.send({ type: 'turn', run });
   }
 
-  #sayStored(execution: string, node: string): void {
+  #acknowledge(execution: string, node: string): void {
     this.#options.toNode(node, { type: 'output-stored', execution, server: this.#options.server });
   }
 }

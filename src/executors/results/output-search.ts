@@ -1,6 +1,6 @@
 import { unreachable } from '../../base/errors.ts';
-import type { OutputPart, PartWanted } from '../executor.ts';
-import { type BetweenOutputs, isWhole, outputMessage, type PartAnswer, type PartQuestion } from '../protocol.ts';
+import type { OutputPart, OutputRange } from '../executor.ts';
+import { isIntact, type OutputPeerMessage, outputMessage, type PartRequest, type PartResponse } from '../protocol.ts';
 
 export interface OutputSearchOptions {
   /** Reads a tail on this server, whether or not it is durable yet. */
@@ -8,11 +8,11 @@ export interface OutputSearchOptions {
   /** The other servers. */
   readonly others: () => readonly string[];
   /** Delivery is not guaranteed. */
-  readonly toServer: (server: string, message: BetweenOutputs) => void;
+  readonly toServer: (server: string, message: OutputPeerMessage) => void;
   readonly after: (delayMs: number, run: () => void) => void;
 }
 
-export interface OutputQuestion {
+export interface OutputRequest {
   readonly execution: string;
   /** How long to wait for the tail to arrive from its node. */
   readonly waitMs: number;
@@ -46,24 +46,24 @@ export class OutputSearch {
   }
 
   /** `done` receives null if no server that responds in time has the tail. */
-  find(question: OutputQuestion, done: Done): void {
-    this.#look(question, this.#options.others(), done);
+  find(question: OutputRequest, done: Done): void {
+    this.#search(question, this.#options.others(), done);
   }
 
-  hear(server: string, message: BetweenOutputs): void {
+  hear(server: string, message: OutputPeerMessage): void {
     const { execution } = message;
     switch (message.type) {
       case 'output-wanted': {
         const waitMs = Math.min(message.waitMs, WAIT_MS_MAX);
-        return this.#look({ execution, waitMs, forMs: 0 }, [], (bytes) => this.#answer(server, execution, bytes));
+        return this.#search({ execution, waitMs, forMs: 0 }, [], (bytes) => this.#respond(server, execution, bytes));
       }
       case 'output-missing':
         for (const wait of this.#waits) {
-          if (wait.execution === execution && wait.asked.delete(server)) this.#endIfHopeless(wait);
+          if (wait.execution === execution && wait.asked.delete(server)) this.#endIfExhausted(wait);
         }
         return;
       case 'output-copy':
-        if (isWhole(message)) this.arrived(execution, message.bytes);
+        if (isIntact(message)) this.arrived(execution, message.bytes);
         return;
       default:
         return unreachable(message);
@@ -74,7 +74,7 @@ export class OutputSearch {
     for (const wait of this.#waits) if (wait.execution === execution) this.#end(wait, bytes);
   }
 
-  #look({ execution, waitMs, forMs }: OutputQuestion, others: readonly string[], done: Done): void {
+  #search({ execution, waitMs, forMs }: OutputRequest, others: readonly string[], done: Done): void {
     const { read, toServer, after } = this.#options;
     const bytes = read(execution);
     const isExhausted = others.length === 0 && waitMs <= 0;
@@ -83,21 +83,21 @@ export class OutputSearch {
     this.#waits.add(wait);
     after(waitMs, () => {
       wait.isLate = true;
-      this.#endIfHopeless(wait);
+      this.#endIfExhausted(wait);
     });
     after(Math.max(waitMs, forMs), () => this.#end(wait, null));
     for (const server of others) toServer(server, { type: 'output-wanted', execution, waitMs });
   }
 
-  #answer(server: string, execution: string, bytes: Uint8Array | null): void {
-    const answer: BetweenOutputs =
+  #respond(server: string, execution: string, bytes: Uint8Array | null): void {
+    const answer: OutputPeerMessage =
       bytes === null
         ? { type: 'output-missing', execution }
         : { ...outputMessage(execution, bytes), type: 'output-copy' };
     this.#options.toServer(server, answer);
   }
 
-  #endIfHopeless(wait: Wait): void {
+  #endIfExhausted(wait: Wait): void {
     if (wait.isLate && wait.asked.size === 0) this.#end(wait, null);
   }
 
@@ -106,10 +106,10 @@ export class OutputSearch {
   }
 }
 
-export interface PartQuestionsOptions {
+export interface PartRequestsOptions {
   readonly server: string;
   /** Delivery is not guaranteed. */
-  readonly toNode: (node: string, message: PartQuestion) => void;
+  readonly toNode: (node: string, message: PartRequest) => void;
   readonly after: (delayMs: number, run: () => void) => void;
 }
 
@@ -118,16 +118,16 @@ const LATE_MS = 2_000;
 const OPEN_MAX = 10_000;
 
 /** Requests ranges of live output from nodes. A timeout counts as no output. */
-export class PartQuestions {
-  readonly #options: PartQuestionsOptions;
+export class PartRequests {
+  readonly #options: PartRequestsOptions;
   readonly #open = new Map<number, (part: OutputPart | null) => void>();
   #last = 0;
 
-  constructor(options: PartQuestionsOptions) {
+  constructor(options: PartRequestsOptions) {
     this.#options = options;
   }
 
-  ask(node: string, wanted: PartWanted, done: (part: OutputPart | null) => void): void {
+  ask(node: string, wanted: OutputRange, done: (part: OutputPart | null) => void): void {
     if (this.#open.size >= OPEN_MAX) return done(null);
     const { server, toNode, after } = this.#options;
     const question = ++this.#last;
@@ -136,7 +136,7 @@ export class PartQuestions {
     toNode(node, { type: 'part-wanted', server, question, ...wanted });
   }
 
-  hear({ type: _type, question, isThere, ...part }: PartAnswer): void {
+  hear({ type: _type, question, isThere, ...part }: PartResponse): void {
     this.#end(question, isThere ? part : null);
   }
 

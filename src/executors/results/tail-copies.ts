@@ -86,11 +86,11 @@ export class TailCopies {
     if (nowMs < this.#fromMs) return [];
     const due = [...this.#tails.values()].filter(({ nextMs }) => nextMs <= nowMs);
     const fresh = due.filter(({ sentTo }) => sentTo === null);
-    const again = due.filter(({ sentTo }) => sentTo !== null);
+    const resends = due.filter(({ sentTo }) => sentTo !== null);
     const taken: TailDue[] = [];
     let bytes = 0;
-    for (let place = 0; place < due.length && bytes < bytesMax; place += 1) {
-      for (const tail of [fresh[place], again[place]]) {
+    for (let index = 0; index < due.length && bytes < bytesMax; index += 1) {
+      for (const tail of [fresh[index], resends[index]]) {
         if (tail === undefined) continue;
         // A fully replicated tail is not sent, so it does not count.
         if (tail.storedBy.size < copiesWanted) bytes += tail.bytes;

@@ -14,21 +14,21 @@ export const TOMBSTONE_LIMITS = { keepMs: 600_000, countMax: 200_000 } as const;
 export class Tombstones {
   readonly #limits: { readonly keepMs: number; readonly countMax: number };
   /** Oldest first. */
-  readonly #stones = new Map<string, Tombstone>();
+  readonly #entries = new Map<string, Tombstone>();
 
   constructor(limits: { readonly keepMs: number; readonly countMax: number }) {
     this.#limits = limits;
   }
 
   get(execution: string): Tombstone | undefined {
-    return this.#stones.get(execution);
+    return this.#entries.get(execution);
   }
 
   add(execution: string, why: Tombstone['why'], nowMs: number): void {
     const { countMax } = this.#limits;
-    if (this.#stones.size >= countMax) this.#drop(() => this.#stones.size > countMax / 2);
-    this.#stones.delete(execution);
-    this.#stones.set(execution, { why, sinceMs: nowMs });
+    if (this.#entries.size >= countMax) this.#drop(() => this.#entries.size > countMax / 2);
+    this.#entries.delete(execution);
+    this.#entries.set(execution, { why, sinceMs: nowMs });
   }
 
   /** Call periodically. */
@@ -36,10 +36,10 @@ export class Tombstones {
     this.#drop(({ sinceMs }) => nowMs - sinceMs > this.#limits.keepMs);
   }
 
-  #drop(isDue: (stone: Tombstone) => boolean): void {
-    for (const [execution, stone] of this.#stones) {
-      if (!isDue(stone)) return;
-      this.#stones.delete(execution);
+  #drop(isDue: (tombstone: Tombstone) => boolean): void {
+    for (const [execution, tombstone] of this.#entries) {
+      if (!isDue(tombstone)) return;
+      this.#entries.delete(execution);
     }
   }
 }

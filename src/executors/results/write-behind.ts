@@ -1,6 +1,6 @@
 import type { ActorContext } from '../../actors/actor.ts';
 import type { PutWrite, Storage, Write } from '../../store/storage.ts';
-import type { ExecutorAnswer, ExecutorMessage } from '../executor-message.ts';
+import type { ExecutorMessage, ExecutorReply } from '../executor-message.ts';
 
 /** A write waits for one to two turns. */
 const TURN_MS = 50;
@@ -13,14 +13,14 @@ const TURN_MS = 50;
  */
 export class WriteBehind {
   readonly #storage: Storage;
-  readonly #context: ActorContext<ExecutorMessage, ExecutorAnswer>;
+  readonly #context: ActorContext<ExecutorMessage, ExecutorReply>;
   /** Two generations of pending writes. A key is in at most one of them. */
   #young = new Map<string, Write>();
   #old = new Map<string, Write>();
   #inFlight: ReadonlyMap<string, Write> | null = null;
   #isTimed = false;
 
-  constructor(storage: Storage, context: ActorContext<ExecutorMessage, ExecutorAnswer>) {
+  constructor(storage: Storage, context: ActorContext<ExecutorMessage, ExecutorReply>) {
     this.#storage = storage;
     this.#context = context;
   }

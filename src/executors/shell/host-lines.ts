@@ -2,36 +2,36 @@
  * The protocol between a restarted node and a run host left by its previous boot: one JSON message per line. The two
  * may come from different builds, so fields are only ever added and unknown types are ignored.
  */
-import type { Ending, OutputPart, PartWanted, ResumedRun } from '../executor.ts';
-import type { KeptUntil, ToAfterlife } from '../hosts/host-protocol.ts';
+import type { Ending, OutputPart, OutputRange, ResumedRun } from '../executor.ts';
+import type { KeptUntil, ToDetachableHost } from '../hosts/host-protocol.ts';
 
 /** A run that has outlived the node which started it. */
-export interface OutlivingRun extends Omit<ResumedRun, 'ending'> {
+export interface DetachedRun extends Omit<ResumedRun, 'ending'> {
   /** PID of the node that started it, as set in its processes' environment. */
   readonly nodePid: string;
 }
 
-export type FromOlderHost =
+export type FromDetachedHost =
   /** The first message: all runs on the host. */
-  | { readonly type: 'runs'; readonly runs: readonly OutlivingRun[] }
+  | { readonly type: 'runs'; readonly runs: readonly DetachedRun[] }
   | { readonly type: 'ended'; readonly execution: string; readonly ending: Ending }
   | { readonly type: 'part'; readonly question: number; readonly part: OutputPart | null };
 
-export type ToOlderHost =
+export type ToDetachedHost =
   | { readonly type: 'cancel'; readonly execution: string; readonly graceMs: number }
-  | { readonly type: 'read'; readonly question: number; readonly wanted: PartWanted }
+  | { readonly type: 'read'; readonly question: number; readonly wanted: OutputRange }
   | KeptUntil
-  | ToAfterlife;
+  | ToDetachableHost;
 
 /** Far more than the longest output. */
 const LINE_CHARACTERS_MAX = 64 * 1024 * 1024;
 
-export function lineOfMessage(message: FromOlderHost | ToOlderHost): string {
+export function encodeLine(message: FromDetachedHost | ToDetachedHost): string {
   return `${JSON.stringify(withoutBytes(message))}\n`;
 }
 
 /** Reassembles messages from chunks of a text stream. */
-export class LineReader<Message extends FromOlderHost | ToOlderHost> {
+export class LineReader<Message extends FromDetachedHost | ToDetachedHost> {
   #parts: string[] = [];
   #characters = 0;
 
@@ -46,12 +46,12 @@ export class LineReader<Message extends FromOlderHost | ToOlderHost> {
     const lines = [this.#parts.join(''), ...rest];
     this.#parts = [last];
     this.#characters = last.length;
-    return lines.map((line) => messageOfLine<Message>(line));
+    return lines.map((line) => decodeLine<Message>(line));
   }
 }
 
 /** Encodes binary fields as base64. */
-function withoutBytes(message: FromOlderHost | ToOlderHost): object {
+function withoutBytes(message: FromDetachedHost | ToDetachedHost): object {
   if (message.type === 'ended') {
     return { ...message, ending: { ...message.ending, output: textOf(message.ending.output) } };
   }
@@ -59,7 +59,7 @@ function withoutBytes(message: FromOlderHost | ToOlderHost): object {
   return { ...message, part: { ...message.part, bytes: textOf(message.part.bytes) } };
 }
 
-function messageOfLine<Message>(line: string): Message {
+function decodeLine<Message>(line: string): Message {
   const message = JSON.parse(line);
   if (message.type === 'ended') message.ending.output = bytesOf(message.ending.output);
   if (message.type === 'part' && message.part !== null) message.part.bytes = bytesOf(message.part.bytes);

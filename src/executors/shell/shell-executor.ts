@@ -1,16 +1,16 @@
 import { dirname, resolve } from 'node:path';
 import type { Log } from '../../base/telemetry.ts';
-import { faultsText } from '../../jobs/options/faults-text.ts';
+import { formatOptionErrors } from '../../jobs/options/faults-text.ts';
 import { readShellOptions } from '../../jobs/options/shell-options.ts';
 import { KEEP_OUTPUT_MAX } from '../../jobs/run-fields.ts';
-import type { Ending, OutputPart, PartWanted, ResumedRun, Task } from '../executor.ts';
+import type { Ending, OutputPart, OutputRange, ResumedRun, Task } from '../executor.ts';
 import type { ChildWork, KeptOutput } from '../hosts/host-protocol.ts';
-import { directoryInstead } from '../hosts/system-directory.ts';
+import { replacementDirectory } from '../hosts/system-directory.ts';
 import { environmentForChildren, taskEnvironment, withoutUser } from '../hosts/system-environment.ts';
 import { RunHost, type UserWorkOptions } from '../hosts/system-run-host.ts';
 import { type Program, programWorkOf } from '../programs/program-work.ts';
 import { KeptOutputs } from './system-kept-outputs.ts';
-import { findOlderHosts, type OlderHost } from './system-older-host.ts';
+import { type DetachedHost, findDetachedHosts } from './system-older-host.ts';
 
 /** From cheapest to most expensive: the `starter.c` program, long-lived shells, Node's `spawn`. */
 export type LauncherName = 'starter' | 'sh' | 'spawn';
@@ -35,7 +35,7 @@ export class ShellExecutor extends RunHost<ChildWork> {
   readonly #hostsFolder: string;
   readonly #log: Log;
   /** Hosts left by earlier boots of this node. They take no new work. */
-  #olderHosts: readonly OlderHost[] = [];
+  #detachedHosts: readonly DetachedHost[] = [];
   readonly #kept: KeptOutputs | null;
 
   constructor(options: ShellExecutorOptions) {
@@ -82,8 +82,8 @@ export class ShellExecutor extends RunHost<ChildWork> {
   }
 
   async resume(): Promise<readonly ResumedRun[]> {
-    if (this.#hostsFolder !== '') this.#olderHosts = await findOlderHosts(this.#hostsFolder, this.#log);
-    const runs = this.#olderHosts.flatMap((host) => host.runs);
+    if (this.#hostsFolder !== '') this.#detachedHosts = await findDetachedHosts(this.#hostsFolder, this.#log);
+    const runs = this.#detachedHosts.flatMap((host) => host.runs);
     void this.#kept?.takeOver(new Set(runs.map(({ execution }) => execution)));
     for (const { execution, ending } of runs) {
       void ending.then(({ outputBytes }) => this.#kept?.ended(execution, Math.min(outputBytes, KEEP_OUTPUT_MAX)));
@@ -92,12 +92,12 @@ export class ShellExecutor extends RunHost<ChildWork> {
   }
 
   override cancel(execution: string, graceMs: number): void {
-    const older = this.#olderHosts.find((host) => host.has(execution));
-    if (older === undefined) super.cancel(execution, graceMs);
-    else older.cancel(execution, graceMs);
+    const detached = this.#detachedHosts.find((host) => host.has(execution));
+    if (detached === undefined) super.cancel(execution, graceMs);
+    else detached.cancel(execution, graceMs);
   }
 
-  override read(wanted: PartWanted, answer: (part: OutputPart | null) => void): void {
+  override read(wanted: OutputRange, answer: (part: OutputPart | null) => void): void {
     const readKept = (part: OutputPart | null): void => {
       if (part !== null || this.#kept === null) answer(part);
       else
@@ -106,29 +106,29 @@ export class ShellExecutor extends RunHost<ChildWork> {
           answer(null);
         });
     };
-    const older = this.#olderHosts.find((host) => host.has(wanted.execution));
-    if (older === undefined) super.read(wanted, readKept);
-    else older.read(wanted, readKept);
+    const detached = this.#detachedHosts.find((host) => host.has(wanted.execution));
+    if (detached === undefined) super.read(wanted, readKept);
+    else detached.read(wanted, readKept);
   }
 
   override keptUntil(untilMs: number): void {
     super.keptUntil(untilMs);
-    for (const host of this.#olderHosts) host.keptUntil(untilMs);
+    for (const host of this.#detachedHosts) host.keptUntil(untilMs);
   }
 
   override stored(executions: readonly string[]): void {
     super.stored(executions);
     // Each host ignores executions it does not know.
-    for (const host of this.#olderHosts) host.stored(executions);
+    for (const host of this.#detachedHosts) host.stored(executions);
   }
 
   override leave(): readonly string[] {
-    return [...super.leave(), ...this.#olderHosts.flatMap((host) => host.leave())];
+    return [...super.leave(), ...this.#detachedHosts.flatMap((host) => host.leave())];
   }
 
   override async close(): Promise<void> {
     this.#kept?.close();
-    await Promise.all([super.close(), ...this.#olderHosts.map((host) => host.close())]);
+    await Promise.all([super.close(), ...this.#detachedHosts.map((host) => host.close())]);
   }
 }
 
@@ -150,13 +150,13 @@ export function childWorkOf(
 ): ChildWork | string {
   const { execution, outputBytesMax, graceMs, isSplit = false } = task;
   const read = readShellOptions(task.config);
-  if (read.type === 'faults') return faultsText('shell', read.faults, task.masked);
+  if (read.type === 'faults') return formatOptionErrors('shell', read.faults, task.masked);
   const { options } = read;
   // The launcher adds the user's variables after looking up the user.
   const inherited = options.user === '' ? nodeEnvironment : withoutUser(nodeEnvironment);
   const environment = { ...inherited, ...options.environment, ...taskEnvironment(task) };
-  const instead = directoryInstead();
-  const directory = instead === null ? options.directory : resolve(instead, options.directory);
+  const replacement = replacementDirectory();
+  const directory = replacement === null ? options.directory : resolve(replacement, options.directory);
   const { isTriedAgain = false, endsBackground = false, waitsForOutput = false } = task;
   const kept = keptOutputOf(task, outputDirectory);
   const command = { ...options, environment, directory, graceMs, isSplit };

@@ -1,10 +1,10 @@
 import type { Launcher } from '../hosts/launcher.ts';
 import { NodeLease } from '../hosts/node-lease.ts';
 import { environmentForChildren } from '../hosts/system-environment.ts';
-import { GrowingRoom } from '../hosts/system-growing-room.ts';
+import { OutputBudget } from '../hosts/system-growing-room.ts';
 import { openHost } from '../hosts/system-host-channel.ts';
 import { InterpreterLauncher } from './system-interpreter-launcher.ts';
-import { Outliving } from './system-outliving.ts';
+import { HostDetachment } from './system-outliving.ts';
 import { ShLauncher } from './system-sh-launcher.ts';
 import { ShellHost } from './system-shell-host.ts';
 import { SpawnLauncher } from './system-spawn-launcher.ts';
@@ -17,10 +17,10 @@ let launcher: Launcher = new SpawnLauncher();
 if (launcherName !== 'spawn') launcher = ShLauncher.create(launcher, ownEnvironment);
 if (launcherName === 'starter') launcher = StarterLauncher.create(launcher, ownEnvironment);
 launcher = new InterpreterLauncher(launcher);
-const room = new GrowingRoom({ directory, minFreeBytes: Number(minFreeBytes) });
+const budget = new OutputBudget({ directory, minFreeBytes: Number(minFreeBytes) });
 const lease = new NodeLease();
 openHost(
   Number(niceness),
-  (send) => new ShellHost({ launcher, room, lease, send }),
-  (host) => (folder === '' ? null : new Outliving(host, { folder, lease, aloneMs: Number(aloneMs) })),
+  (send) => new ShellHost({ launcher, room: budget, lease, send }),
+  (host) => (folder === '' ? null : new HostDetachment(host, { folder, lease, aloneMs: Number(aloneMs) })),
 );

@@ -4,27 +4,27 @@ import { SystemClock } from '../../base/system-clock.ts';
 import type { Timer } from '../../base/time.ts';
 import type { WorkProgress } from '../../jobs/work-progress.ts';
 import { endingOf, failedEnding, MEMORY_STOP, type Stop, timeLimitStop } from '../endings.ts';
-import type { Ending, Holder } from '../executor.ts';
+import type { Ending, OutputHolder } from '../executor.ts';
 import type { ChildWork } from '../hosts/host-protocol.ts';
 import type { Launcher, LaunchListener } from '../hosts/launcher.ts';
-import type { GrowingRoom } from '../hosts/system-growing-room.ts';
-import { holdsOutput, memoryBytesOf, type ProcessFacts, signal } from '../hosts/system-processes.ts';
+import type { OutputBudget } from '../hosts/system-growing-room.ts';
+import { holdsOutput, memoryBytesOf, type ProcessInfo, signal } from '../hosts/system-processes.ts';
 import { ProgramMessages } from '../programs/program-messages.ts';
 import { reportedEnd, reportedProgress } from '../report-text.ts';
 import { notStartedText } from './system-exit-causes.ts';
-import { LateOutput, lastReaders } from './system-late-output.ts';
+import { drainingReaders, LateOutput } from './system-late-output.ts';
 import type { OutputThrottle } from './system-output-throttle.ts';
 import { ReportFile } from './system-report-file.ts';
 import { RunOutput } from './system-run-output.ts';
 import { RunProcesses } from './system-run-processes.ts';
-import { scriptFault } from './system-script-fault.ts';
-import { makeService, readOn } from './system-services.ts';
+import { diagnoseScript } from './system-script-fault.ts';
+import { discardOutput, makeService } from './system-services.ts';
 
 export interface ChildRunOptions extends ChildWork {
   readonly launcher: Launcher;
   readonly throttle: OutputThrottle;
-  readonly room: GrowingRoom;
-  readonly listProcesses: () => readonly ProcessFacts[];
+  readonly room: OutputBudget;
+  readonly listProcesses: () => readonly ProcessInfo[];
   /** Whether listing all processes just for this run is cheap enough. */
   readonly mayScanNow: () => boolean;
   /** The OOM kill count when the run started, and now. */
@@ -78,15 +78,15 @@ export class ChildRun implements LaunchListener {
   #killAtMs = Number.POSITIVE_INFINITY;
   #isKilled = false;
   /** Processes alive at the last scan, once termination has started. */
-  #survivors: readonly ProcessFacts[] = [];
+  #survivors: readonly ProcessInfo[] = [];
   #exit: Exit | null = null;
   #late: LateOutput | null = null;
   /** Names of the processes left running. */
-  #left = '';
+  #leftRunning = '';
   /** The run ends as soon as the output that is already in its pipes has been read. */
   #isDraining = false;
   #isOver = false;
-  #holder: (Holder & { readonly atMs: number }) | null = null;
+  #holder: (OutputHolder & { readonly atMs: number }) | null = null;
   #limitTimer: Timer | null = null;
   #killTimer: NodeJS.Timeout | null = null;
   #exitTimer: NodeJS.Timeout | null = null;
@@ -99,7 +99,7 @@ export class ChildRun implements LaunchListener {
     this.#messages = options.hasMessages
       ? new ProgramMessages(
           (bytes) => this.output.write(bytes),
-          (progress) => this.#heedProgress(progress),
+          (progress) => this.#setProgress(progress),
         )
       : null;
     this.#report = options.hasMessages ? null : new ReportFile();
@@ -134,47 +134,47 @@ export class ChildRun implements LaunchListener {
     if (this.#isOver) return;
     this.#graceMs = Math.min(this.#graceMs, graceMs);
     // The launcher's reports lag behind the kernel, and a stop must not kill the services of a run that has already finished.
-    if (this.#exit === null && !this.#isTold && !this.#processes.isLeaderRunning) {
+    if (this.#exit === null && !this.#isTerminating && !this.#processes.isLeaderRunning) {
       this.#deferredStop ??= stop;
       if (this.pid !== null) this.#exitTimer ??= setTimeout(() => this.#terminate(stop), EXIT_REPORT_MS);
       return;
     }
     // The work ended with the leader, so only processes still reading its output are stopped.
-    if (this.#exit !== null && !this.#isTold) this.#settle(this.#options.listProcesses(), true);
+    if (this.#exit !== null && !this.#isTerminating) this.#settle(this.#options.listProcesses(), true);
     this.#terminate(stop);
   }
 
   #terminate(stop: Stop): void {
     if (this.#isOver || this.#isDraining) return;
-    if (!this.#isTold) this.#stop ??= this.#deferredStop ?? stop;
-    this.#tell(this.#graceMs);
+    if (!this.#isTerminating) this.#stop ??= this.#deferredStop ?? stop;
+    this.#beginTermination(this.#graceMs);
   }
 
   #retryDeferredStop(): void {
     if (this.#deferredStop !== null) this.stop(this.#deferredStop, this.#graceMs);
   }
 
-  #tell(graceMs: number): void {
+  #beginTermination(graceMs: number): void {
     this.#graceMs = Math.min(this.#graceMs, graceMs);
     const killAtMs = performance.now() + this.#graceMs;
     // Repeated requests must not postpone the KILL.
     if (this.#killAtMs <= killAtMs) return;
-    if (this.#killAtMs === Number.POSITIVE_INFINITY) this.#tellAll();
+    if (this.#killAtMs === Number.POSITIVE_INFINITY) this.#sendTerm();
     this.#killAtMs = killAtMs;
     if (this.#killTimer !== null) clearTimeout(this.#killTimer);
     this.#killTimer = setTimeout(() => this.#kill(), this.#graceMs);
   }
 
   /** Enforces the run's limits and tracks processes that a signal to the group does not reach. */
-  check(processes: readonly ProcessFacts[]): void {
-    if (this.#exit !== null && !this.#isTold) this.#settle(processes);
+  check(processes: readonly ProcessInfo[]): void {
+    if (this.#exit !== null && !this.#isTerminating) this.#settle(processes);
     if (this.pid === null || this.#isOver) return;
-    this.#lookForProgress();
+    this.#pollProgress();
     const members = this.#processes.membersIn(processes);
     const { processesMax, memoryBytesMax } = this.#options.command;
     this.#limit(members.length, processesMax, { outcome: 'failed', reason: 'process limit' });
     if (memoryBytesMax !== null) this.#limit(memoryBytesOf(members, memoryBytesMax), memoryBytesMax, MEMORY_STOP);
-    if (!this.#isTold) return;
+    if (!this.#isTerminating) return;
     this.#survivors = this.#processes.allIn(processes);
     // Keep killing, in case processes fork faster than they die.
     if (this.#isKilled) for (const { pid } of this.#survivors) signal(pid, 'SIGKILL');
@@ -185,7 +185,7 @@ export class ChildRun implements LaunchListener {
    * Returns the process that holds the output open after the leader's exit; undefined before the exit and after the
    * end.
    */
-  waitsFor(): Holder | undefined {
+  waitsFor(): OutputHolder | undefined {
     if (this.#exit === null || this.#isOver || this.#openOutputs.size === 0) return undefined;
     const nowMs = performance.now();
     if (this.#holder === null || nowMs - this.#holder.atMs > HOLDER_MS) {
@@ -200,10 +200,10 @@ export class ChildRun implements LaunchListener {
   started(pid: number, outputs: readonly Readable[]): void {
     this.#processes.leader = pid;
     this.#openOutputs = new Set(outputs);
-    for (const [place, output] of outputs.entries()) {
-      const messages = place === 0 ? this.#messages : null;
+    for (const [index, output] of outputs.entries()) {
+      const messages = index === 0 ? this.#messages : null;
       const isNamed = this.#options.command.isSplit && this.#messages === null;
-      const stream = isNamed ? (place === 0 ? 'out' : 'err') : 'both';
+      const stream = isNamed ? (index === 0 ? 'out' : 'err') : 'both';
       const write = (bytes: Uint8Array) =>
         messages === null ? this.output.write(bytes, stream) : messages.take(bytes);
       this.#options.throttle.attach(output, write, () => {
@@ -231,19 +231,19 @@ export class ChildRun implements LaunchListener {
     this.#retryDeferredStop();
   }
 
-  #lookForProgress(): void {
+  #pollProgress(): void {
     const nowMs = performance.now();
     if (this.#report === null || nowMs < this.#reportFromMs) return;
     this.#reportFromMs = nowMs + REPORT_MS;
     const progress = reportedProgress(this.#report.look() ?? {});
-    if (progress !== null) this.#heedProgress(progress);
+    if (progress !== null) this.#setProgress(progress);
   }
 
-  #heedProgress(progress: WorkProgress): void {
+  #setProgress(progress: WorkProgress): void {
     this.output.tail.progress = { ...progress, text: this.#mask.text(progress.text) };
   }
 
-  get #isTold(): boolean {
+  get #isTerminating(): boolean {
     return this.#killAtMs !== Number.POSITIVE_INFINITY;
   }
 
@@ -252,7 +252,7 @@ export class ChildRun implements LaunchListener {
   }
 
   /** Sends TERM only once, so that cleanup processes started afterwards can finish. */
-  #tellAll(): void {
+  #sendTerm(): void {
     const all = this.#processes.allIn(this.#options.listProcesses());
     if (this.#exit !== null) {
       const how = describeExit(this.#exit.exitCode, this.#exit.signal);
@@ -284,7 +284,7 @@ export class ChildRun implements LaunchListener {
   #endIfOver(): void {
     if (this.#isOver || this.#isDraining || this.#exit === null || this.#openOutputs.size > 0) return;
     const { endsBackground, listProcesses, mayScanNow } = this.#options;
-    if (this.#isTold) {
+    if (this.#isTerminating) {
       // Usually no process is left, so do not wait for the next periodic scan.
       if (mayScanNow()) this.check(listProcesses());
     } else if (endsBackground || this.#processes.hasGroup) this.#settle(listProcesses());
@@ -294,32 +294,32 @@ export class ChildRun implements LaunchListener {
   /**
    * After the leader's exit, ends the run unless more output is expected. `isInHurry` waits only for pipeline readers.
    */
-  #settle(processes: readonly ProcessFacts[], isInHurry = false): void {
+  #settle(processes: readonly ProcessInfo[], isInHurry = false): void {
     const exit = this.#exit;
     if (this.#isOver || this.#isDraining || exit === null) return;
     if (this.#options.waitsForOutput && this.#openOutputs.size > 0) return;
     const left = this.#processes.allIn(processes);
     const isAll =
       this.#openOutputs.size === 0 ||
-      (isInHurry ? lastReaders(left).length === 0 : this.#late?.isOver(left, this.output.totalBytes));
+      (isInHurry ? drainingReaders(left).length === 0 : this.#late?.isOver(left, this.output.totalBytes));
     if (!isAll) return;
-    if (this.#options.endsBackground && left.length > 0) return this.#tell(this.graceMs);
+    if (this.#options.endsBackground && left.length > 0) return this.#beginTermination(this.graceMs);
     if (this.#openOutputs.size === 0) return this.#leave(left, exit);
     this.#isDraining = true;
     void this.#options.throttle.drain([...this.#openOutputs]).then(() => this.#leave(left, exit));
   }
 
-  #leave(left: readonly ProcessFacts[], exit: Exit): void {
+  #leave(left: readonly ProcessInfo[], exit: Exit): void {
     for (const one of left) makeService(one);
-    this.#left = namesOf(left);
+    this.#leftRunning = namesOf(left);
     // A pipe that has reached its end stays in the set until it is closed.
     const held = [...this.#openOutputs].filter((output) => output.readable);
     if (held.length > 0) {
       this.#note(
-        `left running, and what it prints from now on is lost: ${this.#left || 'a process that cannot be found'}`,
+        `left running, and what it prints from now on is lost: ${this.#leftRunning || 'a process that cannot be found'}`,
       );
-      for (const output of held) readOn(output);
-    } else if (this.#left !== '' && exit.exitCode !== 0) this.#note(`left running: ${this.#left}`);
+      for (const output of held) discardOutput(output);
+    } else if (this.#leftRunning !== '' && exit.exitCode !== 0) this.#note(`left running: ${this.#leftRunning}`);
     this.#end(exit);
   }
 
@@ -331,26 +331,28 @@ export class ChildRun implements LaunchListener {
     for (const output of this.#openOutputs) output.destroy();
     const { words, directory } = this.#options.command;
     if (exitCode === 126 || exitCode === 127) {
-      const fault = scriptFault(words, directory) ?? notStartedText(exitCode, this.#options.command);
-      this.output.write(Buffer.from(`carillon: ${fault}\n`));
+      const explanation = diagnoseScript(words, directory) ?? notStartedText(exitCode, this.#options.command);
+      this.output.write(Buffer.from(`carillon: ${explanation}\n`));
     }
     const { kernelKills, killsBefore } = this.#options;
     const isKilled = exitCode === 137 || signalName === 'SIGKILL';
     if (isKilled && this.#stop === null && kernelKills() > killsBefore) this.#stop = OUT_OF_MEMORY;
     const hasSucceeded = this.#stop === null && exitCode === 0;
     const outcome = hasSucceeded ? 'succeeded' : 'failed';
-    const reason = hasSucceeded ? this.#left && `left running: ${this.#left}` : describeExit(exitCode, signalName);
-    const said = this.#messages?.end(hasSucceeded) ?? this.#reported(hasSucceeded);
-    const how = { outcome, ...said, reason: said.reason || reason } as const;
+    const reason = hasSucceeded
+      ? this.#leftRunning && `left running: ${this.#leftRunning}`
+      : describeExit(exitCode, signalName);
+    const reported = this.#messages?.end(hasSucceeded) ?? this.#reported(hasSucceeded);
+    const how = { outcome, ...reported, reason: reported.reason || reason } as const;
     const end = { exitCode, signal: signalName, ...(this.#stop ?? how) };
     const ending = endingOf(this.output.end(), end, this.#mask);
     this.output.close(() => this.#options.ended(ending));
   }
 
   #reported(hasSucceeded: boolean): Partial<Ending> {
-    const { said, note } = reportedEnd(this.#report?.take() ?? {}, hasSucceeded);
+    const { said: reported, note } = reportedEnd(this.#report?.take() ?? {}, hasSucceeded);
     if (note !== '') this.output.write(Buffer.from(note));
-    return said;
+    return reported;
   }
 }
 
@@ -359,7 +361,7 @@ const NAMES_MAX = 5;
 /** Supports timeouts beyond the 24-day limit of Node's timers. */
 const CLOCK = new SystemClock();
 
-function namesOf(processes: readonly ProcessFacts[]): string {
+function namesOf(processes: readonly ProcessInfo[]): string {
   const names = processes.slice(0, NAMES_MAX).map(({ pid, name }) => `${name} (process ${pid})`);
   const others = processes.length - names.length;
   return [...names, ...(others > 0 ? [`${others} more`] : [])].join(', ');

@@ -7,10 +7,10 @@ import type { ChildCommand } from '../hosts/launcher.ts';
 export function kernelKills(read: (path: string) => string = (path) => readFileSync(path, 'latin1')): number {
   const groups = textOf(read, '/proc/self/cgroup');
   const [, group = ''] = /^0::(.*)$/m.exec(groups) ?? [];
-  const [, older = ''] = /^\d+:(?:.*,)?memory(?:,.*)?:(.*)$/m.exec(groups) ?? [];
+  const [, groupV1 = ''] = /^\d+:(?:.*,)?memory(?:,.*)?:(.*)$/m.exec(groups) ?? [];
   for (const path of [
     `/sys/fs/cgroup${group}/memory.events`,
-    `/sys/fs/cgroup/memory${older}/memory.oom_control`,
+    `/sys/fs/cgroup/memory${groupV1}/memory.oom_control`,
     // With `docker run --cgroupns host`, a container's cgroup is mounted at the root but reported by its host path.
     '/sys/fs/cgroup/memory.events',
     '/sys/fs/cgroup/memory/memory.oom_control',

@@ -2,21 +2,21 @@
 import { closeSync, constants, mkdirSync, openSync, readdirSync, rmSync } from 'node:fs';
 import { connect, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { type FromOlderHost, LineReader, type ToOlderHost } from './host-lines.ts';
+import { type FromDetachedHost, LineReader, type ToDetachedHost } from './host-lines.ts';
 
-const ENDING = '.socket';
+const SUFFIX = '.socket';
 
 /** Creates the folder, accessible only to its owner, and listens in it. May throw, or emit `error` on the server. */
 export function listenInFolder(server: Server, folder: string): void {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   // Kept open because the socket is unlinked through this path when the server closes.
   const opened = openFolder(folder);
-  server.listen(shortPath(opened, `${process.pid}${ENDING}`));
+  server.listen(shortPath(opened, `${process.pid}${SUFFIX}`));
 }
 
 export function socketsIn(folder: string): readonly string[] {
   try {
-    return readdirSync(folder).filter((name) => name.endsWith(ENDING));
+    return readdirSync(folder).filter((name) => name.endsWith(SUFFIX));
   } catch {
     // No host has created the folder yet.
     return [];
@@ -27,19 +27,19 @@ export function socketsIn(folder: string): readonly string[] {
 export async function connectTo(folder: string, name: string): Promise<Socket | null> {
   const opened = openFolder(folder);
   const socket = connect(shortPath(opened, name));
-  const isThere = await new Promise<boolean>((resolve) => {
+  const isConnected = await new Promise<boolean>((resolve) => {
     socket.once('connect', () => resolve(true));
     socket.once('error', () => resolve(false));
   });
   closeSync(opened);
-  if (!isThere) rmSync(join(folder, name), { force: true });
-  return isThere ? socket : null;
+  if (!isConnected) rmSync(join(folder, name), { force: true });
+  return isConnected ? socket : null;
 }
 
 /** Reads messages from a socket, and destroys it on malformed input. */
-export function hearLines<Message extends FromOlderHost | ToOlderHost>(
+export function readMessages<Message extends FromDetachedHost | ToDetachedHost>(
   socket: Socket,
-  hear: (message: Message) => void,
+  onMessage: (message: Message) => void,
 ): void {
   const lines = new LineReader<Message>();
   socket.setEncoding('utf8');
@@ -51,7 +51,7 @@ export function hearLines<Message extends FromOlderHost | ToOlderHost>(
       socket.destroy();
       return;
     }
-    for (const message of messages) hear(message);
+    for (const message of messages) onMessage(message);
   });
   // `close` follows.
   socket.on('error', () => {});

@@ -22,7 +22,7 @@ export class InterpreterLauncher implements Launcher {
   launch(command: ChildCommand, listener: LaunchListener): void {
     const { interpreter, isPipefail, words } = command;
     const [program, , line = ''] = words;
-    const isScript = interpreter !== null && (!isShell(interpreter) || isThere(interpreter, command));
+    const isScript = interpreter !== null && (!isShell(interpreter) || isInstalled(interpreter, command));
     // If the requested shell is not installed, fall back to `/bin/sh`, which can run most scripts.
     const reader = isScript ? interpreter : [program];
     const needsPipefail = isPipefail && (isScript ? isShell(interpreter) : program === '/bin/sh');
@@ -45,9 +45,9 @@ export class InterpreterLauncher implements Launcher {
       { ...command, words: wordsOf([...reader, file]) },
       {
         started: (pid, outputs) => listener.started(pid, outputs),
-        failed(fault) {
+        failed(message) {
           remove();
-          listener.failed(fault);
+          listener.failed(message);
         },
         exited(exitCode, signal) {
           remove();
@@ -60,7 +60,7 @@ export class InterpreterLauncher implements Launcher {
   /** Returns undefined if no installed shell supports `pipefail`. */
   #withPipefail([program = '', ...rest]: readonly string[]): readonly string[] | undefined {
     if (program !== '/bin/sh') return [program, ...rest, ...PIPEFAIL];
-    this.#pipefailShell ??= SHELLS.find(knowsPipefail);
+    this.#pipefailShell ??= SHELLS.find(supportsPipefail);
     return this.#pipefailShell && [...this.#pipefailShell, ...rest, ...PIPEFAIL];
   }
 }
@@ -81,13 +81,13 @@ const NO_PIPEFAIL =
   'shell: pipefail: no shell on this node supports it (tried sh, bash, busybox, ksh and zsh): install bash, or turn off pipefail for the job';
 const PROBE_MS = 5_000;
 
-function knowsPipefail([program = '', ...rest]: readonly string[]): boolean {
+function supportsPipefail([program = '', ...rest]: readonly string[]): boolean {
   const probe = [...rest, ...PIPEFAIL, '-c', '! false | true'];
   return spawnSync(program, probe, { stdio: 'ignore', timeout: PROBE_MS }).status === 0;
 }
 
 /** For `env`, also checks the program that it runs. */
-function isThere(interpreter: readonly string[], { environment, directory }: ChildCommand): boolean {
+function isInstalled(interpreter: readonly string[], { environment, directory }: ChildCommand): boolean {
   const [program = '', argument = ''] = interpreter;
   const programs = program.endsWith('/env')
     ? [program, argument.replace(/^-S\s*/, '').split(/\s/, 1)[0] ?? '']

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { OutputPart, PartWanted } from '../executor.ts';
+import type { OutputPart, OutputRange } from '../executor.ts';
 import { changesWithin } from '../streams.ts';
 import { type OutputEnd, readEnd, readPiece } from './system-output-files.ts';
 
@@ -9,7 +9,7 @@ import { type OutputEnd, readEnd, readPiece } from './system-output-files.ts';
 const BYTES_MAX = 1_000_000_000;
 const COUNT_MAX = 10_000;
 const AGE_MS_MAX = 7 * 24 * 3_600_000;
-const LOOK_MS = 3_600_000;
+const PRUNE_MS = 3_600_000;
 
 interface Kept {
   readonly bytes: number;
@@ -27,7 +27,7 @@ export class KeptOutputs {
 
   constructor(directory: string) {
     this.#directory = directory;
-    this.#timer = setInterval(() => this.#makeRoom(), LOOK_MS).unref();
+    this.#timer = setInterval(() => this.#prune(), PRUNE_MS).unref();
   }
 
   directoryOf(execution: string): string {
@@ -38,11 +38,11 @@ export class KeptOutputs {
   ended(execution: string, bytes: number): void {
     if (!existsSync(this.directoryOf(execution))) return;
     this.#kept.set(execution, { bytes, endedMs: Date.now() });
-    this.#makeRoom();
+    this.#prune();
   }
 
   /** Returns null if there is no output at or after the offset. */
-  async read({ execution, from, bytesMax }: PartWanted): Promise<OutputPart | null> {
+  async read({ execution, from, bytesMax }: OutputRange): Promise<OutputPart | null> {
     if (!this.#kept.has(execution)) return null;
     const directory = this.directoryOf(execution);
     if (this.#last?.execution !== execution) this.#last = { execution, end: await readEnd(directory) };
@@ -73,10 +73,10 @@ export class KeptOutputs {
     this.#kept.clear();
     const older = found.toSorted(([, left], [, right]) => left.endedMs - right.endedMs);
     for (const [execution, kept] of [...older, ...newer]) this.#kept.set(execution, kept);
-    this.#makeRoom();
+    this.#prune();
   }
 
-  #makeRoom(): void {
+  #prune(): void {
     let bytes = 0;
     for (const kept of this.#kept.values()) bytes += kept.bytes;
     for (const [execution, kept] of this.#kept) {

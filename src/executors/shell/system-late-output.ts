@@ -6,7 +6,7 @@
  *  service & echo ok    `service` is independent. The run ends without it once the output goes quiet.
  */
 import { readdirSync, readlinkSync } from 'node:fs';
-import { holdsOutput, type ProcessFacts } from '../hosts/system-processes.ts';
+import { holdsOutput, type ProcessInfo } from '../hosts/system-processes.ts';
 
 /** The run ends after this long without output or process activity. */
 const QUIET_MS = 500;
@@ -21,20 +21,20 @@ export class LateOutput {
   #writtenBytes = 0;
 
   /** Call repeatedly with the remaining processes and the total bytes written. */
-  isOver(left: readonly ProcessFacts[], writtenBytes: number): boolean {
+  isOver(left: readonly ProcessInfo[], writtenBytes: number): boolean {
     const nowMs = performance.now();
     const holders = left.filter(({ pid }) => holdsOutput(pid));
     const isQuiet = writtenBytes === this.#writtenBytes && !holders.some(({ isBusy }) => isBusy);
     if (!isQuiet) this.#quietSinceMs = nowMs;
     this.#writtenBytes = writtenBytes;
-    const hasReaders = lastReaders(left).some((reader) => holders.includes(reader));
+    const hasReaders = drainingReaders(left).some((reader) => holders.includes(reader));
     if (!hasReaders && nowMs - this.#sinceMs >= LATE_MS_MAX) return true;
     return nowMs - this.#quietSinceMs >= (hasReaders ? READERS_QUIET_MS : QUIET_MS);
   }
 }
 
 /** Returns the processes whose stdin is a pipe with no writers other than such processes. */
-export function lastReaders(left: readonly ProcessFacts[]): readonly ProcessFacts[] {
+export function drainingReaders(left: readonly ProcessInfo[]): readonly ProcessInfo[] {
   const pipes = new Map(left.map((one) => [one, pipesOf(one.pid)]));
   let readers = left.filter((one) => pipes.get(one)?.input !== undefined);
   for (;;) {

@@ -7,14 +7,14 @@
 import { execFile } from 'node:child_process';
 import { createServer, type Socket } from 'node:net';
 import type { ChildWork, FromHost } from '../hosts/host-protocol.ts';
-import { KeptRuns } from '../hosts/kept-runs.ts';
+import { RetainedRuns } from '../hosts/kept-runs.ts';
 import type { NodeLease } from '../hosts/node-lease.ts';
-import type { Afterlife, Host } from '../hosts/system-host-channel.ts';
+import type { DetachHooks, Host } from '../hosts/system-host-channel.ts';
 import { machineMs } from '../hosts/system-machine-clock.ts';
-import { lineOfMessage, type OutlivingRun, type ToOlderHost } from './host-lines.ts';
-import { hearLines, listenInFolder } from './system-host-sockets.ts';
+import { type DetachedRun, encodeLine, type ToDetachedHost } from './host-lines.ts';
+import { listenInFolder, readMessages } from './system-host-sockets.ts';
 
-export interface OutlivingOptions {
+export interface HostDetachmentOptions {
   readonly folder: string;
   /** Tells the host when to terminate attempts that are retried elsewhere. */
   readonly lease: NodeLease;
@@ -22,34 +22,34 @@ export interface OutlivingOptions {
   readonly aloneMs: number;
 }
 
-const ANSWER_MS = 5_000;
+const SYSTEMCTL_TIMEOUT_MS = 5_000;
 
 /** Message types forwarded to the host. Newer builds may send others, which are ignored. */
 const TO_HOST: ReadonlySet<string> = new Set(['cancel', 'read', 'kept-until']);
 
-export class Outliving implements Afterlife<ChildWork> {
+export class HostDetachment implements DetachHooks<ChildWork> {
   readonly #host: Host<ChildWork>;
-  readonly #options: OutlivingOptions;
-  readonly #runs = new KeptRuns<OutlivingRun>();
-  readonly #server = createServer((socket) => this.#welcome(socket));
+  readonly #options: HostDetachmentOptions;
+  readonly #runs = new RetainedRuns<DetachedRun>();
+  readonly #server = createServer((socket) => this.#onConnection(socket));
   /** The connection to the restarted node. */
   #node: Socket | null = null;
   #aloneTimer: NodeJS.Timeout | undefined;
-  #canBeFound = false;
+  #isListening = false;
   #isEnding = false;
   /** The machine is shutting down, so the node will not return. */
   #isShutDown = false;
 
-  constructor(host: Host<ChildWork>, options: OutlivingOptions) {
+  constructor(host: Host<ChildWork>, options: HostDetachmentOptions) {
     this.#host = host;
     this.#options = options;
-    this.#server.on('listening', () => (this.#canBeFound = true));
+    this.#server.on('listening', () => (this.#isListening = true));
     // For example, a file system without socket support. Children then end with their node.
-    this.#server.on('error', () => (this.#canBeFound = false));
+    this.#server.on('error', () => (this.#isListening = false));
     try {
       listenInFolder(this.#server, options.folder);
     } catch {
-      this.#canBeFound = false;
+      this.#isListening = false;
     }
   }
 
@@ -60,11 +60,11 @@ export class Outliving implements Afterlife<ChildWork> {
 
   /** Observes every message that the host sends, whether or not a node is connected. */
   told(message: FromHost): void {
-    if (message.type === 'part') this.#node?.write(lineOfMessage(message));
+    if (message.type === 'part') this.#node?.write(encodeLine(message));
     if (message.type !== 'ended') return;
     const { execution, ending } = message;
     const fate = this.#runs.ended(execution, ending, this.#hasNode);
-    if (fate === 'kept') this.#node?.write(lineOfMessage({ type: 'ended', execution, ending }));
+    if (fate === 'kept') this.#node?.write(encodeLine({ type: 'ended', execution, ending }));
     else if (fate === 'forgotten') this.#endIfDone();
   }
 
@@ -76,7 +76,7 @@ export class Outliving implements Afterlife<ChildWork> {
   /** The node has disconnected without sending `end`. */
   left(): void {
     if (this.#hasNode || this.#isEnding) return;
-    if (!this.#canBeFound || this.#runs.isEmpty || this.#isShutDown) return this.end();
+    if (!this.#isListening || this.#runs.isEmpty || this.#isShutDown) return this.end();
     this.#options.lease.left(machineMs());
     this.#aloneTimer = setTimeout(() => this.end(), this.#options.aloneMs);
   }
@@ -85,7 +85,7 @@ export class Outliving implements Afterlife<ChildWork> {
   terminated(): void {
     if (!this.#hasNode) return this.end();
     // Outside a shutdown, leave a TERM sent to all processes to the node, which may be restarting.
-    execFile('systemctl', ['is-system-running'], { timeout: ANSWER_MS }, (_error, state) => {
+    execFile('systemctl', ['is-system-running'], { timeout: SYSTEMCTL_TIMEOUT_MS }, (_error, state) => {
       this.#isShutDown ||= state.trim() === 'stopping';
       if (this.#isShutDown) this.left();
     });
@@ -97,31 +97,31 @@ export class Outliving implements Afterlife<ChildWork> {
     this.#isEnding = true;
     this.#server.close();
     this.#host.stopAll();
-    const look = (): void => {
+    const exitIfIdle = (): void => {
       if (this.#host.runCount > 0) return;
       clearInterval(timer);
       // Flush pending messages before exiting.
       if (this.#node === null) process.exit(0);
       this.#node.end(() => process.exit(0));
     };
-    const timer = setInterval(look, 10);
+    const timer = setInterval(exitIfIdle, 10);
   }
 
   get #hasNode(): boolean {
     return process.connected || this.#node !== null;
   }
 
-  #welcome(socket: Socket): void {
+  #onConnection(socket: Socket): void {
     this.#node?.destroy();
     this.#node = socket;
     clearTimeout(this.#aloneTimer);
     const { all } = this.#runs;
-    socket.write(lineOfMessage({ type: 'runs', runs: all.map(({ run }) => run) }));
+    socket.write(encodeLine({ type: 'runs', runs: all.map(({ run }) => run) }));
     for (const known of all) {
       if (known.ending === null) continue;
-      socket.write(lineOfMessage({ type: 'ended', execution: known.run.execution, ending: known.ending }));
+      socket.write(encodeLine({ type: 'ended', execution: known.run.execution, ending: known.ending }));
     }
-    hearLines<ToOlderHost>(socket, (message) => this.#obey(message));
+    readMessages<ToDetachedHost>(socket, (message) => this.#onMessage(message));
     socket.on('close', () => {
       if (this.#node !== socket) return;
       this.#node = null;
@@ -129,7 +129,7 @@ export class Outliving implements Afterlife<ChildWork> {
     });
   }
 
-  #obey(message: ToOlderHost): void {
+  #onMessage(message: ToDetachedHost): void {
     if (message.type === 'end') this.end();
     else if (message.type === 'stored') this.stored(message.executions);
     else if (TO_HOST.has(message.type)) this.#host.receive(message);

@@ -5,7 +5,7 @@
  */
 import { type FileHandle, mkdir, open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { GrowingRoom } from '../hosts/system-growing-room.ts';
+import type { OutputBudget } from '../hosts/system-growing-room.ts';
 import type { StreamChange } from '../streams.ts';
 
 export interface Piece {
@@ -34,7 +34,7 @@ const END = 'end';
 export class OutputFiles {
   readonly #directory: string;
   readonly #bytesMax: number;
-  readonly #room: GrowingRoom;
+  readonly #budget: OutputBudget;
   /** Oldest first. */
   readonly #files: { readonly start: number; bytes: number }[] = [];
   #file: FileHandle | null = null;
@@ -46,10 +46,10 @@ export class OutputFiles {
   /** Set after a disk error; later output is dropped. */
   #isBroken = false;
 
-  constructor(directory: string, bytesMax: number, room: GrowingRoom) {
+  constructor(directory: string, bytesMax: number, room: OutputBudget) {
     this.#directory = directory;
     this.#bytesMax = bytesMax;
-    this.#room = room;
+    this.#budget = room;
   }
 
   write(piece: Piece): void {
@@ -72,7 +72,7 @@ export class OutputFiles {
     while (this.#writing !== null) await this.#writing;
     // Some file systems report write errors only on close. That data is lost.
     await this.#file?.close().catch(() => {});
-    for (const { bytes } of this.#files) this.#room.giveBack(bytes);
+    for (const { bytes } of this.#files) this.#budget.giveBack(bytes);
     if (this.#files.length === 0) return;
     const end: OutputEnd = { writtenBytes, keptFrom: Math.max(0, writtenBytes - this.#bytesMax), changes };
     await writeFile(join(this.#directory, END), JSON.stringify(end), { mode: 0o600 }).catch(() => {});
@@ -81,7 +81,7 @@ export class OutputFiles {
   async #write(): Promise<void> {
     try {
       while (this.#waiting.length > 0) {
-        const hasRoom = await this.#room.isLeft();
+        const hasRoom = await this.#budget.isLeft();
         const pieces = this.#nextPieces();
         const bytes = Buffer.concat(pieces.map((piece) => piece.bytes));
         // Without disk space the pieces are dropped, but later ones may be stored again.
@@ -111,22 +111,22 @@ export class OutputFiles {
 
   async #append(from: number, bytes: Uint8Array): Promise<void> {
     const isFull = this.#end - (this.#files.at(-1)?.start ?? 0) >= this.#bytesMax / FILES;
-    if (this.#file === null || isFull || from !== this.#end) await this.#begin(from);
+    if (this.#file === null || isFull || from !== this.#end) await this.#rotate(from);
     const newest = this.#files.at(-1);
     if (newest !== undefined) newest.bytes += bytes.length;
-    this.#room.take(bytes.length);
+    this.#budget.take(bytes.length);
     await this.#file?.appendFile(bytes);
     this.#end = from + bytes.length;
   }
 
-  async #begin(from: number): Promise<void> {
+  async #rotate(from: number): Promise<void> {
     if (this.#file === null) await mkdir(this.#directory, { recursive: true, mode: 0o700 });
     await this.#file?.close();
     this.#file = await open(join(this.#directory, nameOf(from)), 'a', 0o600);
     this.#files.push({ start: from, bytes: 0 });
     const firstKept = this.#files.findLastIndex(({ start }) => start <= from - this.#bytesMax);
     for (const { start, bytes } of this.#files.splice(0, Math.max(0, firstKept))) {
-      this.#room.giveBack(bytes);
+      this.#budget.giveBack(bytes);
       await rm(join(this.#directory, nameOf(start)), { force: true });
     }
   }
@@ -137,10 +137,10 @@ export async function readPiece(directory: string, from: number, bytesMax: numbe
   const starts = await startsIn(directory);
   const last = starts.findLastIndex((start) => start <= from);
   for (const start of starts.slice(Math.max(0, last))) {
-    const place = Math.max(from, start);
-    const bytes = await readBytes(join(directory, nameOf(start)), place - start, bytesMax).catch(() => null);
+    const offset = Math.max(from, start);
+    const bytes = await readBytes(join(directory, nameOf(start)), offset - start, bytesMax).catch(() => null);
     // Null: the file was just rotated out or is unreadable, so skip it.
-    if (bytes !== null && bytes.length > 0) return { from: place, bytes };
+    if (bytes !== null && bytes.length > 0) return { from: offset, bytes };
   }
   return null;
 }

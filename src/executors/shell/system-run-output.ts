@@ -3,7 +3,7 @@ import { unfinishedBytes } from '../../base/text.ts';
 import type { WorkProgress } from '../../jobs/work-progress.ts';
 import type { OutputPart } from '../executor.ts';
 import type { KeptOutput } from '../hosts/host-protocol.ts';
-import type { GrowingRoom } from '../hosts/system-growing-room.ts';
+import type { OutputBudget } from '../hosts/system-growing-room.ts';
 import { changesWithin, type StreamName, Streams } from '../streams.ts';
 import { Tail } from '../tail.ts';
 import { OutputFiles } from './system-output-files.ts';
@@ -12,7 +12,7 @@ export interface RunOutputOptions {
   readonly outputBytesMax: number;
   readonly kept: KeptOutput | null;
   /** The disk budget shared by all runs. */
-  readonly room: GrowingRoom;
+  readonly room: OutputBudget;
   /** Redacts secrets before anything is kept. */
   readonly mask?: Mask;
 }
@@ -27,7 +27,7 @@ export class RunOutput {
   readonly #files: OutputFiles | null;
   readonly #streams = new Streams();
   /** Each stream's incomplete UTF-8 sequence, buffered so that streams interleave only at character boundaries. */
-  readonly #begun = new Map<StreamName, Uint8Array>();
+  readonly #partial = new Map<StreamName, Uint8Array>();
   readonly #mask: Mask | undefined;
   readonly #masking = new Map<StreamName, MaskStream | undefined>();
 
@@ -53,10 +53,10 @@ export class RunOutput {
 
   #take(bytes: Uint8Array, stream: StreamName): void {
     if (stream === 'both') return this.#add(bytes, stream);
-    const begun = this.#begun.get(stream);
-    const all = begun === undefined ? bytes : Buffer.concat([begun, bytes]);
+    const partial = this.#partial.get(stream);
+    const all = partial === undefined ? bytes : Buffer.concat([partial, bytes]);
     const whole = all.length - unfinishedBytes(all);
-    this.#begun.set(stream, all.subarray(whole));
+    this.#partial.set(stream, all.subarray(whole));
     this.#add(all.subarray(0, whole), stream);
   }
 
@@ -74,8 +74,8 @@ export class RunOutput {
   end(): Tail {
     for (const [stream, masking] of this.#masking) if (masking !== undefined) this.#take(masking.end(), stream);
     this.#masking.clear();
-    for (const [stream, begun] of this.#begun) this.#add(begun, stream);
-    this.#begun.clear();
+    for (const [stream, partial] of this.#partial) this.#add(partial, stream);
+    this.#partial.clear();
     return this.tail;
   }
 

@@ -1,4 +1,11 @@
-import { isStartedBy, isThere, membersOf, type ProcessFacts, readProcess, signal } from '../hosts/system-processes.ts';
+import {
+  isStartedBy,
+  membersOf,
+  type ProcessInfo,
+  processExists,
+  readProcess,
+  signal,
+} from '../hosts/system-processes.ts';
 
 /** The processes of one run: its leader and all descendants. */
 export class RunProcesses {
@@ -17,32 +24,32 @@ export class RunProcesses {
   get isLeaderRunning(): boolean {
     if (this.leader === null || this.hasLeaderEnded) return false;
     const facts = readProcess(this.leader);
-    return facts === undefined ? isThere(this.leader) : !facts.isZombie;
+    return facts === undefined ? processExists(this.leader) : !facts.isZombie;
   }
 
   /** Excludes processes that have left the session and lost their parent. */
-  membersIn(processes: readonly ProcessFacts[]): readonly ProcessFacts[] {
-    return this.leader === null || this.#isNumberTaken ? [] : membersOf(this.leader, processes);
+  membersIn(processes: readonly ProcessInfo[]): readonly ProcessInfo[] {
+    return this.leader === null || this.#isPidReused ? [] : membersOf(this.leader, processes);
   }
 
-  allIn(processes: readonly ProcessFacts[]): readonly ProcessFacts[] {
+  allIn(processes: readonly ProcessInfo[]): readonly ProcessInfo[] {
     const started = processes.filter((one) => isStartedBy(one, this.#execution, this.#nodePid));
     return [...new Set([...this.membersIn(processes), ...started])];
   }
 
   /** Whether any process is left in the leader's group. Daemons have their own groups. */
   get hasGroup(): boolean {
-    return this.leader !== null && !this.#isNumberTaken && isThere(-this.leader);
+    return this.leader !== null && !this.#isPidReused && processExists(-this.leader);
   }
 
   /** Signals the group, and those of `others` that have left it. */
-  signal(name: NodeJS.Signals, others: readonly ProcessFacts[] = []): void {
-    if (this.leader !== null && !this.#isNumberTaken) signal(-this.leader, name);
+  signal(name: NodeJS.Signals, others: readonly ProcessInfo[] = []): void {
+    if (this.leader !== null && !this.#isPidReused) signal(-this.leader, name);
     for (const { pid, group } of others) if (group !== this.leader) signal(pid, name);
   }
 
   /** The kernel may reuse the leader's PID once its group and session are empty. */
-  get #isNumberTaken(): boolean {
-    return this.hasLeaderEnded && this.leader !== null && isThere(this.leader);
+  get #isPidReused(): boolean {
+    return this.hasLeaderEnded && this.leader !== null && processExists(this.leader);
   }
 }

@@ -6,12 +6,12 @@ import { isExecutable } from '../hosts/system-environment.ts';
  * Explains why an existing script could not be started; the kernel reports "no such file" when only its interpreter is
  * missing. Returns undefined if no word of the command is a script with such a problem.
  */
-export function scriptFault(words: readonly string[], directory: string): string | undefined {
+export function diagnoseScript(words: readonly string[], directory: string): string | undefined {
   // In a shell command line, any word may be the script.
   const names = words.flatMap((word) => word.split(/[\s;&|<>()'"`]+/)).filter((name) => name !== '');
   for (const name of names.slice(0, NAMES_MAX)) {
-    const fault = faultOf(resolve(directory, name));
-    if (fault !== undefined) return `${name} ${fault}`;
+    const problem = problemOf(resolve(directory, name));
+    if (problem !== undefined) return `${name} ${problem}`;
   }
   return undefined;
 }
@@ -20,7 +20,7 @@ const NAMES_MAX = 20;
 /** The kernel's own limit for a shebang line. */
 const LINE_BYTES_MAX = 256;
 
-function faultOf(file: string): string | undefined {
+function problemOf(file: string): string | undefined {
   const line = firstLineOf(file) ?? '';
   const [, interpreter] = /^#!\s*(\S+)/.exec(line) ?? [];
   const isMeantToRun = interpreter !== undefined || isExecutable(file);

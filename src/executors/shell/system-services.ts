@@ -3,10 +3,10 @@ import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { getPriority, setPriority } from 'node:os';
 import type { Readable } from 'node:stream';
-import { executionOf, JOB_OOM_SCORE, listProcesses, type ProcessFacts } from '../hosts/system-processes.ts';
+import { executionOf, JOB_OOM_SCORE, listProcesses, type ProcessInfo } from '../hosts/system-processes.ts';
 
 /** Scans are batched because listing all processes takes several milliseconds. */
-const LOOK_MS = 1_000;
+const SCAN_DELAY_MS = 1_000;
 
 /**
  * Finds services after runs have ended. Daemons leave the run's session, so only a scan of all processes finds them.
@@ -26,7 +26,7 @@ export class Services {
   /** Schedules a scan after a run has ended. */
   scheduleScan(nodePid: string): void {
     this.#nodePid = nodePid;
-    this.#timer ??= setTimeout(() => this.scan(), LOOK_MS).unref();
+    this.#timer ??= setTimeout(() => this.scan(), SCAN_DELAY_MS).unref();
   }
 
   scan(): void {
@@ -46,7 +46,7 @@ export class Services {
 }
 
 /** Resets a process's OOM score and niceness to the system defaults, unless the job changed them itself. */
-export function makeService({ pid }: ProcessFacts): void {
+export function makeService({ pid }: ProcessInfo): void {
   try {
     const score = `/proc/${pid}/oom_score_adj`;
     if (Number(readFileSync(score, 'latin1')) === JOB_OOM_SCORE) writeFileSync(score, '0');
@@ -64,7 +64,7 @@ export function makeService({ pid }: ProcessFacts): void {
  * Hands a service's output pipe to a detached `cat`, because the service would get SIGPIPE without a reader. `cat`
  * exits when the last writer does, independently of this process.
  */
-export function readOn(output: Readable): void {
+export function discardOutput(output: Readable): void {
   output.pause();
   const reader = spawn('cat', [], { cwd: '/', detached: true, stdio: [output, 'ignore', 'ignore'] });
   // If `cat` cannot be started, the service is on its own.

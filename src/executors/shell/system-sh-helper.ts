@@ -181,12 +181,12 @@ export function lineOf(
 }
 
 /** Variables that some shells set themselves. Exporting them fails or passes a different value. */
-const SHELLS_OWN =
+const SHELL_VARIABLES =
   /^(BASH.*|DIRSTACK|EPOCH.*|E?UID|FUNCNAME|GROUPS|HISTCMD|LINENO|OPTIND|PPID|S?RANDOM|SECONDS|SHELLOPTS)$/;
 
 /** Whether a variable reaches a child unchanged through a shell. */
 export function canExport(name: string): boolean {
-  return /^[A-Za-z_][A-Za-z0-9_]*$/.test(name) && !SHELLS_OWN.test(name);
+  return /^[A-Za-z_][A-Za-z0-9_]*$/.test(name) && !SHELL_VARIABLES.test(name);
 }
 
 function quote(word: string): string {

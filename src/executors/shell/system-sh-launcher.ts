@@ -79,8 +79,8 @@ export class ShLauncher implements Launcher {
   #lineFor(command: ChildCommand): string | null {
     const { words, environment, directory, user, payload, isSplit } = command;
     if (user !== '' || payload !== null || isSplit || !Object.keys(environment).every(canExport)) return null;
-    const isThere = findProgram(words[0], environment['PATH'] ?? '', directory) !== undefined;
-    if (!isThere || !isDirectory(directory)) return null;
+    const isInstalled = findProgram(words[0], environment['PATH'] ?? '', directory) !== undefined;
+    if (!isInstalled || !isDirectory(directory)) return null;
     const line = lineOf(command, this.#baseEnvironment, this.#setsid);
     return line.length > SCRIPT_CHARACTERS_MAX ? null : line;
   }

@@ -1,11 +1,11 @@
-import { SleepWatch } from '../../base/sleep-watch.ts';
-import { SILENT_STOP } from '../endings.ts';
+import { SuspendDetector } from '../../base/sleep-watch.ts';
+import { NODE_STALLED_STOP } from '../endings.ts';
 import { type ChildWork, type FromHost, ORPHAN_GRACE_MS, type ToHost } from '../hosts/host-protocol.ts';
 import type { Launcher } from '../hosts/launcher.ts';
 import type { NodeLease } from '../hosts/node-lease.ts';
-import type { GrowingRoom } from '../hosts/system-growing-room.ts';
+import type { OutputBudget } from '../hosts/system-growing-room.ts';
 import { machineMs } from '../hosts/system-machine-clock.ts';
-import { listProcesses, type ProcessFacts } from '../hosts/system-processes.ts';
+import { listProcesses, type ProcessInfo } from '../hosts/system-processes.ts';
 import { TailReaders } from '../system-tail-readers.ts';
 import { ChildRun } from './system-child-run.ts';
 import { kernelKills } from './system-exit-causes.ts';
@@ -14,7 +14,7 @@ import { Services } from './system-services.ts';
 
 export interface ShellHostOptions {
   readonly launcher: Launcher;
-  readonly room: GrowingRoom;
+  readonly room: OutputBudget;
   readonly lease: NodeLease;
   readonly send: (message: FromHost) => void;
   /** Returns the OOM kill count. Default: read from the kernel. */
@@ -37,14 +37,14 @@ export class ShellHost {
   readonly #readers = new TailReaders((execution) => this.#runs.get(execution)?.output);
   readonly #services = new Services((execution) => this.#runs.has(execution));
   /** Runs whose process group has been reported to the node. */
-  readonly #told = new WeakSet<ChildRun>();
-  readonly #sleep = new SleepWatch();
+  readonly #reported = new WeakSet<ChildRun>();
+  readonly #sleep = new SuspendDetector();
   readonly #kernelKills: () => number;
   /** The cached OOM kill count. */
   #kills = { count: 0, atMs: Number.NEGATIVE_INFINITY };
   #checkTimer: NodeJS.Timeout | null = null;
   #leaseTimer: NodeJS.Timeout | null = null;
-  #processes: readonly ProcessFacts[] | null = null;
+  #processes: readonly ProcessInfo[] | null = null;
 
   constructor(options: ShellHostOptions) {
     this.#options = options;
@@ -84,7 +84,7 @@ export class ShellHost {
     this.#runs.set(execution, run);
     run.launch();
     this.#checkTimer ??= setTimeout(() => this.#check(), CHECK_MS);
-    if (run.isTriedAgain) this.#leaseTimer ??= setTimeout(() => this.#heedLease(), CHECK_MS);
+    if (run.isTriedAgain) this.#leaseTimer ??= setTimeout(() => this.#enforceLease(), CHECK_MS);
   }
 
   /** Called when the node is gone and outcomes can no longer be reported. */
@@ -99,7 +99,7 @@ export class ShellHost {
   }
 
   /** Cached for one event loop turn, so that runs stopped together share a scan. */
-  #listProcesses(): readonly ProcessFacts[] {
+  #listProcesses(): readonly ProcessInfo[] {
     if (this.#processes === null) setImmediate(() => (this.#processes = null));
     this.#processes ??= listProcesses();
     return this.#processes;
@@ -113,11 +113,11 @@ export class ShellHost {
   }
 
   /** Has its own timer because `#check` slows down under load, and a retry on another node will not wait. */
-  #heedLease(): void {
+  #enforceLease(): void {
     const runs = [...this.#runs.values()].filter(({ isTriedAgain }) => isTriedAgain);
-    this.#leaseTimer = runs.length === 0 ? null : setTimeout(() => this.#heedLease(), CHECK_MS);
+    this.#leaseTimer = runs.length === 0 ? null : setTimeout(() => this.#enforceLease(), CHECK_MS);
     const graceMs = this.#options.lease.graceMs(machineMs(), this.#sleep.awakeSinceMs(MACHINE));
-    if (graceMs !== undefined) for (const run of runs) run.stop(SILENT_STOP, Math.min(run.graceMs, graceMs));
+    if (graceMs !== undefined) for (const run of runs) run.stop(NODE_STALLED_STOP, Math.min(run.graceMs, graceMs));
   }
 
   #check(): void {
@@ -129,8 +129,8 @@ export class ShellHost {
     const processes = old.length > 0 ? listProcesses() : [];
     for (const [execution, run] of old) {
       run.check(processes);
-      if (run.pid !== null && !this.#told.has(run)) {
-        this.#told.add(run);
+      if (run.pid !== null && !this.#reported.has(run)) {
+        this.#reported.add(run);
         this.#options.send({ type: 'leads-group', execution, pid: run.pid });
       }
     }

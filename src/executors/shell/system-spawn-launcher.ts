@@ -3,10 +3,10 @@ import { closeSync, fchownSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { messageOf } from '../../base/errors.ts';
 import type { ChildCommand, Launcher, LaunchListener } from '../hosts/launcher.ts';
-import { findProgram, findUser, type UserFacts, wordsForGroups } from '../hosts/system-environment.ts';
+import { findProgram, findUser, setprivPrefix, type UserInfo } from '../hosts/system-environment.ts';
 import { openBytes, type Pipe, Pipes } from '../hosts/system-pipes.ts';
-import { endBeforeNode } from '../hosts/system-processes.ts';
-import { scriptFault } from './system-script-fault.ts';
+import { raiseOomScore } from '../hosts/system-processes.ts';
+import { diagnoseScript } from './system-script-fault.ts';
 
 /** Starts any command with Node's `spawn`, which blocks the thread for about a millisecond. */
 export class SpawnLauncher implements Launcher {
@@ -26,10 +26,10 @@ export class SpawnLauncher implements Launcher {
     const environment: ChildCommand['environment'] = { ...user.environment, ...command.environment };
     const full = { ...command, environment };
     if (user.groups.length === 1) return this.#spawn(full, listener, user);
-    const prefix = await wordsForGroups(user);
+    const prefix = await setprivPrefix(user);
     if (typeof prefix === 'string') return listener.failed(`shell: su ${command.user}: ${prefix}`);
-    const isThere = findProgram(command.words[0], environment['PATH'] ?? '', command.directory) !== undefined;
-    if (!isThere) return listener.failed(describe({ code: 'ENOENT', message: '' }, command));
+    const isInstalled = findProgram(command.words[0], environment['PATH'] ?? '', command.directory) !== undefined;
+    if (!isInstalled) return listener.failed(describe({ code: 'ENOENT', message: '' }, command));
     this.#spawn(full, listener, user, prefix);
   }
 
@@ -37,7 +37,7 @@ export class SpawnLauncher implements Launcher {
   #spawn(
     command: ChildCommand,
     listener: LaunchListener,
-    user: UserFacts | null = null,
+    user: UserInfo | null = null,
     prefix: readonly string[] = [],
   ): void {
     const [program = '', ...rest] = [...prefix, ...command.words];
@@ -60,13 +60,13 @@ export class SpawnLauncher implements Launcher {
         if (child.pid === undefined) listener.failed(describe(error, command));
       });
       if (child.pid === undefined) return;
-      endBeforeNode(child.pid);
+      raiseOomScore(child.pid);
       child.on('exit', (exitCode, signal) => listener.exited(exitCode, signal));
       // A child need not read its input.
       child.stdin?.on('error', () => {}).end(command.payload);
       isStarted = true;
       const own = [child.stdout, child.stderr];
-      const made = pipes.map((pipe, place) => (pipe === null ? own[place] : readerOf(pipe)));
+      const made = pipes.map((pipe, index) => (pipe === null ? own[index] : readerOf(pipe)));
       // If no pipe could be created, Node has created one per stream.
       const other = command.isSplit || pipes[0] !== null ? [] : [child.stderr];
       listener.started(
@@ -84,14 +84,14 @@ function readerOf({ readEnd }: Pipe): Socket {
   return new Socket({ fd: readEnd, readable: true, writable: false });
 }
 
-function giveTo({ uid, gid }: UserFacts, end: number | string): void {
+function giveTo({ uid, gid }: UserInfo, end: number | string): void {
   if (typeof end === 'number') fchownSync(end, uid, gid);
 }
 
 function describe(error: Pick<NodeJS.ErrnoException, 'code' | 'message'>, command: ChildCommand): string {
   const [program] = command.words;
-  const fault = scriptFault([program], command.directory);
-  if (fault !== undefined) return `shell: not started: ${fault}`;
+  const problem = diagnoseScript([program], command.directory);
+  if (problem !== undefined) return `shell: not started: ${problem}`;
   if (error.code === 'ENOEXEC')
     return `shell: cannot start ${program}: a script must start with a line such as #!/bin/sh`;
   if (error.code === 'ENOENT' && command.directory !== '') {

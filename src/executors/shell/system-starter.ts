@@ -3,7 +3,7 @@ import { closeSync, openSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import type { ChildCommand, LaunchListener } from '../hosts/launcher.ts';
 import { openOutput } from '../hosts/system-pipes.ts';
-import { endBeforeNode, executionOf, listProcesses, nameOfSignal, signal } from '../hosts/system-processes.ts';
+import { executionOf, listProcesses, nameOfSignal, raiseOomScore, signal } from '../hosts/system-processes.ts';
 
 export interface StarterRun {
   readonly command: ChildCommand;
@@ -22,7 +22,7 @@ export interface StarterOptions {
   readonly gone: (hasBegun: boolean) => void;
 }
 
-interface Given extends StarterRun {
+interface SubmittedRun extends StarterRun {
   /** The leader's PID, or 0 until it is known. */
   pid: number;
   hasStarted: boolean;
@@ -34,15 +34,15 @@ interface Given extends StarterRun {
 const TYPES = ['ready', 'ended', 'started', 'exited', 'refused'] as const;
 const REPORT_BYTES = 20;
 const ORDER_BYTES = 16;
-const AGAIN_MS = 100;
+const RETRY_MS = 100;
 
 /** A running `starter.c` process. Sends it commands and passes its reports to the listeners. */
 export class Starter {
   readonly #options: StarterOptions;
   readonly #process: ChildProcess;
-  readonly #runs = new Map<number, Given>();
+  readonly #runs = new Map<number, SubmittedRun>();
   #lastRun = 0;
-  #hasBegun = false;
+  #isReady = false;
   #isGone = false;
   #orders: Buffer[] = [];
   #rest: Buffer = Buffer.alloc(0);
@@ -54,7 +54,7 @@ export class Starter {
       detached: true,
       stdio: ['pipe', 'pipe', 'ignore'],
     });
-    if (this.#process.pid !== undefined) endBeforeNode(this.#process.pid);
+    if (this.#process.pid !== undefined) raiseOomScore(this.#process.pid);
     this.#process.on('error', () => this.#onGone());
     this.#process.on('exit', () => this.#onGone());
     this.#process.stdin?.on('error', () => {});
@@ -75,7 +75,8 @@ export class Starter {
   #order(run: number, text: string, words: number, variables: number): void {
     const length = Buffer.byteLength(text);
     const order = Buffer.allocUnsafe(ORDER_BYTES + length);
-    for (const [place, number] of [length, run, words, variables].entries()) order.writeUInt32LE(number, 4 * place);
+    for (const [position, number] of [length, run, words, variables].entries())
+      order.writeUInt32LE(number, 4 * position);
     order.write(text, ORDER_BYTES);
     this.#orders.push(order);
     if (this.#orders.length === 1) queueMicrotask(() => this.#flush());
@@ -83,7 +84,7 @@ export class Starter {
 
   /** Buffers commands until the starter reports ready, because it may not work on this machine. */
   #flush(): void {
-    if (!this.#hasBegun || this.#orders.length === 0) return;
+    if (!this.#isReady || this.#orders.length === 0) return;
     this.#process.stdin?.write(Buffer.concat(this.#orders));
     this.#orders = [];
   }
@@ -92,8 +93,8 @@ export class Starter {
     const all = this.#rest.length === 0 ? bytes : Buffer.concat([this.#rest, bytes]);
     let from = 0;
     while (all.length - from >= REPORT_BYTES) {
-      const [length = 0, run = 0, type = 0, pid = 0, value = 0] = [0, 4, 8, 12, 16].map((place) =>
-        all.readUInt32LE(from + place),
+      const [length = 0, run = 0, type = 0, pid = 0, value = 0] = [0, 4, 8, 12, 16].map((position) =>
+        all.readUInt32LE(from + position),
       );
       const end = from + REPORT_BYTES + length;
       if (end > all.length) break;
@@ -134,18 +135,18 @@ export class Starter {
       this.#process.kill('SIGKILL');
       return;
     }
-    this.#hasBegun = true;
+    this.#isReady = true;
     this.#flush();
   }
 
-  #onStarted(number: number, run: Given, pipe: number): void {
+  #onStarted(number: number, run: SubmittedRun, pipe: number): void {
     if (this.#runs.get(number) !== run) return;
     let output: Readable;
     try {
       output = openOutput(this.#pathOf(pipe));
     } catch {
       // Too many open files. The starter keeps the pipe open, and the child blocks once it is full.
-      setTimeout(() => this.#onStarted(number, run, pipe), AGAIN_MS);
+      setTimeout(() => this.#onStarted(number, run, pipe), RETRY_MS);
       return;
     }
     this.#order(number, '', 0, 0);
@@ -154,7 +155,7 @@ export class Starter {
     if (run.status !== null) this.#end(number, run);
   }
 
-  #end(number: number, { listener, status }: Given): void {
+  #end(number: number, { listener, status }: SubmittedRun): void {
     this.#runs.delete(number);
     const signalNumber = (status ?? 0) & 127;
     if (signalNumber === 0) listener.exited((status ?? 0) >> 8, null);
@@ -167,8 +168,8 @@ export class Starter {
     this.#isGone = true;
     const runs = [...this.#runs.values()];
     this.#runs.clear();
-    this.#options.gone(this.#hasBegun);
-    if (!this.#hasBegun) {
+    this.#options.gone(this.#isReady);
+    if (!this.#isReady) {
       for (const run of runs) this.#options.refused(run);
       return;
     }
@@ -185,7 +186,7 @@ export class Starter {
 }
 
 /** Includes children whose PID is not known yet and those that have left their group. */
-function killAll(runs: readonly Given[]): void {
+function killAll(runs: readonly SubmittedRun[]): void {
   for (const { pid } of runs) if (pid !== 0) signal(-pid, 'SIGKILL');
   const nodePid = runs[0]?.command.environment['CARILLON_NODE_PID'] ?? '';
   const executions = new Set(runs.map(({ command }) => command.environment['CARILLON_EXECUTION']));

@@ -1,11 +1,11 @@
 import { Mask } from '../../base/mask.ts';
 import type { Clock, Timer } from '../../base/time.ts';
 import { REASON_CHARACTERS_MAX } from '../../jobs/execution.ts';
-import { faultsText } from '../../jobs/options/faults-text.ts';
+import { formatOptionErrors } from '../../jobs/options/faults-text.ts';
 import { readWorkerOptions } from '../../jobs/options/function-options.ts';
 import { endingOf, failedEnding, type Stop, timeLimitStop } from '../endings.ts';
-import type { Ending, Executor, OutputPart, PartWanted, Task } from '../executor.ts';
-import { keepWrittenResult, NO_RESULT } from '../result-limits.ts';
+import type { Ending, Executor, OutputPart, OutputRange, Task } from '../executor.ts';
+import { keepRawResult, NO_RESULT } from '../result-limits.ts';
 import { TailReaders } from '../system-tail-readers.ts';
 import { Tail } from '../tail.ts';
 import type { WorkerRun, WorkerTask } from './worker-call.ts';
@@ -36,15 +36,15 @@ const FORGOTTEN: typeof GONE = { outcome: 'lost', reason: 'its worker has it no 
 export class RemoteRuns implements Executor {
   readonly #clock: Clock;
   /** Called when there is something to send to the worker. */
-  readonly #onNews: () => void;
+  readonly #onChange: () => void;
   readonly #runs = new Map<string, RemoteRun>();
   readonly #readers = new TailReaders((execution) => this.#runs.get(execution)?.tail);
   /** Monotonic time before which no leader expires the worker's session. */
   keptUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: Clock, onNews: () => void) {
+  constructor(clock: Clock, onChange: () => void) {
     this.#clock = clock;
-    this.#onNews = onNews;
+    this.#onChange = onChange;
   }
 
   /** The tasks that the worker should be running. */
@@ -68,14 +68,14 @@ export class RemoteRuns implements Executor {
   start(task: Task, ended: (ending: Ending) => void): void {
     const read = readWorkerOptions(task.config);
     if (read.type === 'faults') {
-      const text = faultsText('worker', read.faults, task.masked);
+      const text = formatOptionErrors('worker', read.faults, task.masked);
       return queueMicrotask(() => ended(failedEnding('bad configuration', text)));
     }
     const { execution, run, job, attempt, fence, scheduledAtMs, parents = [], isTriedAgain = false } = task;
     const work = { execution, run, job, attempt, fence, scheduledAtMs, parents, isTriedAgain, ...read.options };
     const { timeoutMs } = read.options;
     this.#add({ ...task, startedAtMs: this.#clock.now(), timeoutMs }, { task: work, isTriedAgain }, ended);
-    this.#onNews();
+    this.#onChange();
   }
 
   /**
@@ -90,14 +90,14 @@ export class RemoteRuns implements Executor {
     this.#stop(execution, { outcome: 'cancelled', reason: '' }, graceMs);
   }
 
-  read(wanted: PartWanted, answer: (part: OutputPart | null) => void): void {
+  read(wanted: OutputRange, answer: (part: OutputPart | null) => void): void {
     this.#readers.read(wanted, answer);
   }
 
   keptUntil(untilMs: number): void {
     const isNew = this.keptUntilMs <= this.#clock.monotonic();
     this.keptUntilMs = untilMs;
-    if (isNew) this.#onNews();
+    if (isNew) this.#onChange();
   }
 
   async close(): Promise<void> {
@@ -116,7 +116,7 @@ export class RemoteRuns implements Executor {
       const retry = retryInMs === undefined ? {} : { retryInMs };
       return this.#end(execution, { outcome: 'failed', reason: error.slice(0, REASON_CHARACTERS_MAX), ...retry });
     }
-    const { note, ...kept } = result === null ? NO_RESULT : keepWrittenResult(result);
+    const { note, ...kept } = result === null ? NO_RESULT : keepRawResult(result);
     if (note !== '') run.tail.write(Buffer.from(`\n${note}`));
     this.#end(execution, { outcome: 'succeeded', ...kept });
   }
@@ -155,7 +155,7 @@ export class RemoteRuns implements Executor {
     if (run === undefined) return;
     run.stop ??= stop;
     run.timers.push(this.#clock.after(graceMs, () => this.#end(execution, stop)));
-    this.#onNews();
+    this.#onChange();
   }
 
   #end(execution: string, end: Pick<Ending, 'outcome' | 'reason'> & Partial<Ending>): void {

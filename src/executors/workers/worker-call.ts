@@ -2,7 +2,7 @@
  * The protocol between a worker and a server. Each request carries the worker's full state, so any server can take
  * over. Responses may be lost or duplicated, so the worker ignores attempts that it has already started.
  */
-import type { SaidRetry } from '../../jobs/execution.ts';
+import type { RetryHint } from '../../jobs/execution.ts';
 import type { WorkProgress } from '../../jobs/work-progress.ts';
 import type { ParentRun } from '../executor.ts';
 
@@ -37,7 +37,7 @@ export interface WorkerEnd {
   readonly result: string | null;
   /** Null on success. */
   readonly error: string | null;
-  readonly retryInMs?: SaidRetry;
+  readonly retryInMs?: RetryHint;
 }
 
 export interface WorkerAnswer {
@@ -74,15 +74,15 @@ const WORK_BYTES_MAX = 400_000;
 /** Returns the tasks that fit in one response. The rest follow in later responses. */
 export function firstTasks(tasks: readonly WorkerTask[]): readonly WorkerTask[] {
   let bytes = 0;
-  const past = tasks.findIndex((task, place) => {
+  const past = tasks.findIndex((task, index) => {
     bytes += Buffer.byteLength(JSON.stringify(task));
-    return place > 0 && bytes > WORK_BYTES_MAX;
+    return index > 0 && bytes > WORK_BYTES_MAX;
   });
   return past === -1 ? tasks : tasks.slice(0, past);
 }
 
 /** Messages between servers, used when a request reaches a server other than the one that the worker is attached to. */
-export type BetweenDesks =
+export type WorkerRelayMessage =
   | {
       readonly type: 'worker-call';
       readonly server: string;

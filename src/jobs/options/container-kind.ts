@@ -1,9 +1,9 @@
 import { splitWords } from '../split-words.ts';
 import { readVariables, type Variables } from '../variables.ts';
 import { executorKind } from './executor-kind.ts';
-import { choice, duration, needed, type OptionWords, parsed, size, text } from './option.ts';
+import { choice, duration, type OptionDocs, parsed, requiredOption, size, text } from './option.ts';
 
-const WORDS = 'words with closed quotes and no operators of a shell, such as sh -c "a | b"; or a JSON list';
+const COMMAND_SYNTAX = 'words with closed quotes and no operators of a shell, such as sh -c "a | b"; or a JSON list';
 
 export const CONTAINER = executorKind({
   label: 'Container',
@@ -13,7 +13,7 @@ export const CONTAINER = executorKind({
   payload: null,
   hasMemoryLimit: true,
   options: {
-    image: needed(text({ meaning: 'the image', form: { label: 'Image', placeholder: 'alpine:3.22' } })),
+    image: requiredOption(text({ meaning: 'the image', form: { label: 'Image', placeholder: 'alpine:3.22' } })),
     command: words({
       isCommandLine: true,
       meaning: 'the container\'s command, split into words; use `sh -c "…"` for a shell',
@@ -56,11 +56,11 @@ export const CONTAINER = executorKind({
 });
 
 /** An option that takes a command line, which is split into words, or a JSON list of strings. */
-export function words(about: OptionWords) {
-  return parsed(about, { type: 'string', parse: parseWords, allowed: WORDS, otherwise: [] });
+export function words(about: OptionDocs) {
+  return parsed(about, { type: 'string', parse: parseWords, allowed: COMMAND_SYNTAX, otherwise: [] });
 }
 
-export function environment(about: OptionWords) {
+export function environment(about: OptionDocs) {
   const parse = (given: string): Variables | undefined => {
     const read = readVariables(given);
     return typeof read === 'string' ? undefined : read;

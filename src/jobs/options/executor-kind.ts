@@ -48,17 +48,17 @@ export function executorKind<Table extends OptionTable>(
 /**
  * The `timeout` option for remote calls, in ms. Accepts seconds (as in Dkron) or a duration; 0 means the timer maximum.
  */
-export const ANSWER_LIMIT = parsed(
+export const REQUEST_TIMEOUT = parsed(
   { meaning: 'time limit for each attempt; a number without a unit means seconds', standard: '`30s`' },
   {
     type: 'duration',
-    parse: parseLimit,
+    parse: parseRequestTimeout,
     allowed: 'seconds, such as 30, or a duration such as 90s; 0 for no limit',
     otherwise: 30_000,
   },
 );
 
-function parseLimit(text: string): number | undefined {
+function parseRequestTimeout(text: string): number | undefined {
   const limitMs = secondsOrDuration(text);
   if (limitMs === undefined || !(limitMs >= 0)) return undefined;
   return limitMs === 0 ? TIMEOUT_MS_MAX : Math.min(Math.max(1, Math.round(limitMs)), TIMEOUT_MS_MAX);

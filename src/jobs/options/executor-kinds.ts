@@ -42,7 +42,7 @@ export function takesJson(executor: string): boolean {
 }
 
 /** Returns a suffix that explains what a node needs in order to have the executor. */
-export function needsText(executor: string): string {
+export function describeRequirements(executor: string): string {
   if (executor === 'function') return ', which needs --functions-dir there';
   if (executor === 'worker') return ': no program works for this job';
   const { needs = [] } = kindOf(executor) ?? {};

@@ -1,10 +1,14 @@
-import type { Fault } from '../../base/errors.ts';
+import type { ValidationError } from '../../base/errors.ts';
 import { Mask } from '../../base/mask.ts';
 
 /** Formats invalid options for a run's output, one per line, with the `masked` values hidden. */
-export function faultsText(executor: string, faults: readonly Fault[], masked: readonly string[] = []): string {
+export function formatOptionErrors(
+  executor: string,
+  errors: readonly ValidationError[],
+  masked: readonly string[] = [],
+): string {
   const mask = new Mask(masked);
-  const lines = faults.map(({ field, value, allowed, message }) => {
+  const lines = errors.map(({ field, value, allowed, message }) => {
     const text = value === null ? '' : ` ${mask.json(JSON.stringify(value))}`;
     const shown = text.length > VALUE_CHARACTERS_MAX ? `${text.slice(0, VALUE_CHARACTERS_MAX)}…` : text;
     return mask.text(`${executor}: ${field}${shown}: ${message}; allowed: ${allowed}\n`);

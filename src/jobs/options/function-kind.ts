@@ -1,5 +1,5 @@
 import { executorKind } from './executor-kind.ts';
-import { duration, needed, size, text } from './option.ts';
+import { duration, requiredOption, size, text } from './option.ts';
 
 export const FUNCTION = executorKind({
   label: 'Function',
@@ -8,7 +8,7 @@ export const FUNCTION = executorKind({
   payload: { option: 'input', isJson: true },
   hasMemoryLimit: true,
   options: {
-    module: needed(
+    module: requiredOption(
       text({
         meaning: 'a file in `--functions-dir` of the nodes',
         form: { label: 'Module', placeholder: 'report.mjs', hint: 'A file in --functions-dir of the nodes.' },

@@ -2,7 +2,14 @@
 
 import { parseSize } from '../size.ts';
 import { inputText, WRITTEN_INPUT } from '../written-input.ts';
-import { DURATION, type ExecutorConfig, OptionReader, type OptionsRead, SIZE, timeLimit } from './option-reader.ts';
+import {
+  DURATION_SYNTAX,
+  type ExecutorConfig,
+  OptionReader,
+  type OptionsRead,
+  parseTimeLimit,
+  SIZE_SYNTAX,
+} from './option-reader.ts';
 
 export interface FunctionOptions {
   /** Relative to `--functions-dir`. */
@@ -21,8 +28,8 @@ export function readFunctionOptions(config: ExecutorConfig): OptionsRead<Functio
   const module = reader.needed('module').trim();
   const exportName = reader.text('export').trim() || 'default';
   const input = readInput(reader);
-  const timeoutMs = reader.parsed('timeout', timeLimit, DURATION);
-  const memoryBytesMax = reader.parsed('mem_limit', parseSize, SIZE);
+  const timeoutMs = reader.parsed('timeout', parseTimeLimit, DURATION_SYNTAX);
+  const memoryBytesMax = reader.parsed('mem_limit', parseSize, SIZE_SYNTAX);
   return reader.result({ module, exportName, input, timeoutMs, memoryBytesMax });
 }
 
@@ -47,6 +54,6 @@ export interface WorkerOptions {
 export function readWorkerOptions(config: ExecutorConfig): OptionsRead<WorkerOptions> {
   const reader = new OptionReader('worker', config);
   const input = readInput(reader);
-  const timeoutMs = reader.parsed('timeout', timeLimit, DURATION);
+  const timeoutMs = reader.parsed('timeout', parseTimeLimit, DURATION_SYNTAX);
   return reader.result({ input, timeoutMs });
 }

@@ -1,13 +1,15 @@
-import { ANSWER_LIMIT, executorKind } from './executor-kind.ts';
-import { base64, needed, type OptionValues, text, texts } from './option.ts';
+import { executorKind, REQUEST_TIMEOUT } from './executor-kind.ts';
+import { base64, type OptionValues, requiredOption, text, texts } from './option.ts';
 import type { OptionReader } from './option-reader.ts';
 
 const options = {
-  project: needed(text({ meaning: 'the Google Cloud project', form: { label: 'Project', placeholder: 'my-project' } })),
-  topic: needed(text({ meaning: 'the topic to publish to', form: { label: 'Topic', placeholder: 'orders' } })),
+  project: requiredOption(
+    text({ meaning: 'the Google Cloud project', form: { label: 'Project', placeholder: 'my-project' } }),
+  ),
+  topic: requiredOption(text({ meaning: 'the topic to publish to', form: { label: 'Topic', placeholder: 'orders' } })),
   data: base64({ meaning: 'the message', form: { label: 'Message in base64', lines: 2, placeholder: 'aGVsbG8=' } }),
   attributes: texts({ meaning: 'message attributes, as a JSON object' }),
-  timeout: ANSWER_LIMIT,
+  timeout: REQUEST_TIMEOUT,
 };
 
 export const GCPPUBSUB = executorKind({

@@ -1,6 +1,6 @@
-import { ANSWER_LIMIT, executorKind } from './executor-kind.ts';
+import { executorKind, REQUEST_TIMEOUT } from './executor-kind.ts';
 import { type Headers, parseHeaders } from './http-options.ts';
-import { needed, parsed, text } from './option.ts';
+import { parsed, requiredOption, text } from './option.ts';
 
 export interface GrpcTarget {
   /** `host:port`. */
@@ -21,11 +21,11 @@ export const GRPC_CODES: readonly string[] = [
 const METADATA =
   'lines of "Name: value" in ASCII, or a JSON list of them; base64 if the name ends in -bin; no Connection, Content-Length and the like';
 /** Connection-specific headers are illegal in HTTP/2: a call with one fails or hangs. */
-const OF_CONNECTION =
+const CONNECTION_HEADERS =
   /^(connection|content-length|http2-settings|keep-alive|proxy-connection|transfer-encoding|upgrade)$/i;
 
 /** A placeholder for when validation fails. */
-const NOWHERE: GrpcTarget = { server: '', isTls: false, service: '', method: '' };
+const PLACEHOLDER_TARGET: GrpcTarget = { server: '', isTls: false, service: '', method: '' };
 
 export const GRPC = executorKind({
   label: 'gRPC call',
@@ -35,13 +35,18 @@ export const GRPC = executorKind({
   hasMemoryLimit: false,
   needs: ['@bufbuild/protobuf', '@grpc/grpc-js'],
   options: {
-    url: needed(
+    url: requiredOption(
       parsed(
         {
           meaning: 'server, service and method; prefix with `https://` for TLS',
           form: { label: 'Method', placeholder: '10.0.0.5:9000/shop.Orders/Close' },
         },
-        { type: 'string', parse: parseTarget, allowed: 'host:port/package.Service/Method', otherwise: NOWHERE },
+        {
+          type: 'string',
+          parse: parseTarget,
+          allowed: 'host:port/package.Service/Method',
+          otherwise: PLACEHOLDER_TARGET,
+        },
       ),
     ),
     body: text({ meaning: 'the request, as JSON', form: { label: 'Request', lines: 2, placeholder: '{"id": 4}' } }),
@@ -53,7 +58,7 @@ export const GRPC = executorKind({
       { meaning: 'the status that counts as success, by number or name', standard: '`0`, that is `OK`' },
       { type: 'string', parse: parseCode, allowed: `0 to 16, or a name such as ${GRPC_CODES[5]}`, otherwise: 0 },
     ),
-    timeout: ANSWER_LIMIT,
+    timeout: REQUEST_TIMEOUT,
   },
 });
 
@@ -68,11 +73,11 @@ function parseTarget(given: string): GrpcTarget | undefined {
 /** gRPC metadata is more restricted than HTTP headers. */
 function parseMetadata(given: string): Headers | undefined {
   const headers = parseHeaders(given);
-  const isRight = headers?.every(([name, value]) => {
+  const isValid = headers?.every(([name, value]) => {
     const values = name.toLowerCase().endsWith('-bin') ? /^[A-Za-z0-9+/]*={0,2}$/ : /^[ -~]*$/;
-    return /^[\w.-]+$/.test(name) && !OF_CONNECTION.test(name) && values.test(value);
+    return /^[\w.-]+$/.test(name) && !CONNECTION_HEADERS.test(name) && values.test(value);
   });
-  return isRight ? headers : undefined;
+  return isValid ? headers : undefined;
 }
 
 function parseCode(given: string): number | undefined {

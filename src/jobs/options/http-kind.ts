@@ -1,5 +1,5 @@
 import { executorKind } from './executor-kind.ts';
-import { needed, text, truth } from './option.ts';
+import { booleanOption, requiredOption, text } from './option.ts';
 
 export const HTTP = executorKind({
   label: 'HTTP request',
@@ -8,8 +8,8 @@ export const HTTP = executorKind({
   payload: { option: 'body' },
   hasMemoryLimit: false,
   options: {
-    url: needed(text({ meaning: 'the URL', form: { label: 'URL', placeholder: 'https://example.org/hook' } })),
-    method: needed(
+    url: requiredOption(text({ meaning: 'the URL', form: { label: 'URL', placeholder: 'https://example.org/hook' } })),
+    method: requiredOption(
       text({
         meaning: 'the HTTP method, such as `GET`',
         form: { label: 'Method', known: ['GET', 'POST', 'PUT', 'DELETE'] },
@@ -38,8 +38,8 @@ export const HTTP = executorKind({
       type: 'duration',
     },
     debug: text({ meaning: 'any non-empty value adds the headers to the output' }),
-    result: truth({ meaning: "use the response, which must be JSON, as the run's result" }),
-    tlsNoVerifyPeer: truth({ meaning: "skip verification of the server's certificate" }),
+    result: booleanOption({ meaning: "use the response, which must be JSON, as the run's result" }),
+    tlsNoVerifyPeer: booleanOption({ meaning: "skip verification of the server's certificate" }),
     tlsRootCAsFile: text({ meaning: 'file on the node with the trusted CA certificates' }),
     tlsCertificateFile: text({ meaning: "the client's certificate, a file on the node" }),
     tlsCertificateKeyFile: text({ meaning: "the client's key, a file on the node" }),

@@ -1,13 +1,13 @@
 /** Parses the options of the `http` executor, which are compatible with Dkron's. */
 
-import { PATTERN, type Pattern, parsePattern } from '../go-pattern.ts';
+import { PATTERN_SYNTAX, type Pattern, parsePattern } from '../go-pattern.ts';
 import {
+  BOOLEAN_SYNTAX,
   type ExecutorConfig,
   OptionReader,
   type OptionsRead,
-  parseTruth,
+  parseGoBool,
   secondsOrDuration,
-  TRUTH,
 } from './option-reader.ts';
 
 export interface TlsOptions {
@@ -45,8 +45,8 @@ export function readHttpOptions(config: ExecutorConfig): OptionsRead<HttpOptions
   reader.needed('method');
   const method = reader.parsed('method', parseMethod, 'an HTTP method, such as GET') ?? '';
   reader.needed('url');
-  const url = reader.parsed('url', parseUrl, 'an address that begins with http:// or https://') ?? NO_URL;
-  const headers = reader.parsed('headers', parseHeaders, HEADERS) ?? [];
+  const url = reader.parsed('url', parseUrl, 'an address that begins with http:// or https://') ?? PLACEHOLDER_URL;
+  const headers = reader.parsed('headers', parseHeaders, HEADERS_SYNTAX) ?? [];
   const body = reader.text('body');
   const timeoutMs = reader.parsed('timeout', parseTimeout, TIMEOUT) ?? TIMEOUT_MS;
   const codesExpected = reader.parsed('expectCode', parseCodes, CODES) ?? new Set();
@@ -54,9 +54,9 @@ export function readHttpOptions(config: ExecutorConfig): OptionsRead<HttpOptions
   if (codesExpected.size === 0 && bodyPattern === null) reader.warn(ANY_STATUS);
   // As in Dkron, any non-empty value enables it, even `false`.
   const isDebug = reader.text('debug') !== '';
-  const isResult = reader.parsed('result', parseTruth, TRUTH) ?? false;
+  const isResult = reader.parsed('result', parseGoBool, BOOLEAN_SYNTAX) ?? false;
   const tls = {
-    verifyPeer: !(reader.parsed('tlsNoVerifyPeer', parseTruth, TRUTH) ?? false),
+    verifyPeer: !(reader.parsed('tlsNoVerifyPeer', parseGoBool, BOOLEAN_SYNTAX) ?? false),
     rootsFile: reader.text('tlsRootCAsFile'),
     certificateFile: reader.text('tlsCertificateFile'),
     keyFile: reader.text('tlsCertificateKeyFile'),
@@ -74,7 +74,7 @@ function parseUrl(text: string): URL | undefined {
 
 export function parseHeaders(text: string): Headers | undefined {
   const headers: [string, string][] = [];
-  for (const line of headerLines(text) ?? [NO_HEADER]) {
+  for (const line of headerLines(text) ?? [INVALID_HEADER]) {
     if (line.trim() === '') continue;
     // Split at the first colon, since values may contain more.
     const at = line.indexOf(':');
@@ -125,18 +125,18 @@ function readPattern(reader: OptionReader): Pattern | null {
   if (text === '') return null;
   const read = parsePattern(text);
   if (read.type === 'pattern') return read.pattern;
-  reader.fault('expectBody', PATTERN, read.message);
+  reader.fault('expectBody', PATTERN_SYNTAX, read.message);
   return null;
 }
 
 /** A placeholder for when validation fails. */
-const NO_URL = new URL('http://localhost/');
+const PLACEHOLDER_URL = new URL('http://localhost/');
 const TOKEN = /^[A-Za-z0-9!#$%&'*+.^_`|~-]+$/;
 const METHOD_CHARACTERS_MAX = 20;
 const HEADER_VALUE = /^[\t\x20-\x7e\x80-\xff]*$/;
 /** An invalid header line, used to make validation fail. */
-const NO_HEADER = ':';
-export const HEADERS = 'lines of "Name: value", or a JSON list of them, such as ["Accept: text/plain"]';
+const INVALID_HEADER = ':';
+export const HEADERS_SYNTAX = 'lines of "Name: value", or a JSON list of them, such as ["Accept: text/plain"]';
 const TIMEOUT = 'seconds, such as 30, or a duration such as 90s; at most 24 days; 0 for no limit';
 const ANY_STATUS =
   'expectCode is missing: the run succeeds whatever the status, 503 too; set it to the codes of a success, such as 200';

@@ -1,5 +1,5 @@
-import { ANSWER_LIMIT, executorKind } from './executor-kind.ts';
-import { needed, type OptionValues, parsed, text, truth } from './option.ts';
+import { executorKind, REQUEST_TIMEOUT } from './executor-kind.ts';
+import { booleanOption, type OptionValues, parsed, requiredOption, text } from './option.ts';
 import type { OptionReader } from './option-reader.ts';
 
 /** Keyed by Dkron's names, and by Kafka's names in lower case without dashes. */
@@ -13,7 +13,7 @@ const MECHANISMS = {
 const MECHANISMS_ALLOWED = 'sha256, sha512, plain';
 
 const options = {
-  brokerAddress: needed(
+  brokerAddress: requiredOption(
     parsed(
       {
         meaning: 'comma-separated bootstrap brokers',
@@ -22,7 +22,7 @@ const options = {
       { type: 'string', parse: parseBrokers, allowed: 'host:port, or a comma-separated list of them', otherwise: [] },
     ),
   ),
-  topic: needed(
+  topic: requiredOption(
     parsed(
       { meaning: 'the topic to publish to', form: { label: 'Topic', placeholder: 'orders' } },
       {
@@ -35,8 +35,8 @@ const options = {
   ),
   key: text({ meaning: 'the message key; messages with the same key stay in order', form: { label: 'Key' } }),
   message: text({ meaning: 'the message', form: { label: 'Message', lines: 2 } }),
-  tlsEnable: truth({ meaning: 'whether the connection uses TLS' }),
-  tlsInsecureSkipVerify: truth({ meaning: "skip verification of the brokers' certificates" }),
+  tlsEnable: booleanOption({ meaning: 'whether the connection uses TLS' }),
+  tlsInsecureSkipVerify: booleanOption({ meaning: "skip verification of the brokers' certificates" }),
   saslUsername: text({ meaning: 'the SASL user name, if the brokers require one' }),
   saslPassword: text({ meaning: "the user's password" }),
   saslMechanism: parsed(
@@ -44,7 +44,7 @@ const options = {
     { type: 'string', parse: parseMechanism, allowed: MECHANISMS_ALLOWED, otherwise: null },
   ),
   debug: text({ meaning: 'any non-empty value makes the output more detailed' }),
-  timeout: ANSWER_LIMIT,
+  timeout: REQUEST_TIMEOUT,
 };
 
 export const KAFKA = executorKind({
@@ -56,18 +56,19 @@ export const KAFKA = executorKind({
   needs: ['@platformatic/kafka'],
   options,
   check({ saslUsername, saslPassword, saslMechanism }: OptionValues<typeof options>, reader: OptionReader) {
-    const isNamed = saslUsername !== '' && saslPassword !== '';
-    if (isNamed && saslMechanism === null) reader.fault('saslMechanism', MECHANISMS_ALLOWED, 'saslUsername needs it');
+    const hasCredentials = saslUsername !== '' && saslPassword !== '';
+    if (hasCredentials && saslMechanism === null)
+      reader.fault('saslMechanism', MECHANISMS_ALLOWED, 'saslUsername needs it');
     // Only a warning, because Dkron also accepts one without the other.
-    if (!isNamed && saslUsername + saslPassword !== '')
+    if (!hasCredentials && saslUsername + saslPassword !== '')
       reader.warn('saslUsername and saslPassword have no effect without each other');
   },
 });
 
 function parseBrokers(given: string): readonly string[] | undefined {
   const brokers = given.split(',').map((broker) => broker.trim());
-  const isRight = brokers.every((broker) => /^([\w.-]+|\[[\da-f:]+\])(:\d{1,5})?$/i.test(broker));
-  return isRight ? brokers.map((broker) => (/:\d+$/.test(broker) ? broker : `${broker}:9092`)) : undefined;
+  const isValid = brokers.every((broker) => /^([\w.-]+|\[[\da-f:]+\])(:\d{1,5})?$/i.test(broker));
+  return isValid ? brokers.map((broker) => (/:\d+$/.test(broker) ? broker : `${broker}:9092`)) : undefined;
 }
 
 function parseMechanism(given: string): (typeof MECHANISMS)[keyof typeof MECHANISMS] | undefined {

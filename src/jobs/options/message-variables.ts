@@ -2,8 +2,8 @@
 import { CodedError } from '../../base/errors.ts';
 import { insideJson, parseTemplate, type Template } from '../../base/template.ts';
 import { isJson } from '../../base/text.ts';
-import { HEADERS, parseHeaders } from './http-options.ts';
-import { choice, needed, type Option, type OptionWords, parsed } from './option.ts';
+import { HEADERS_SYNTAX, parseHeaders } from './http-options.ts';
+import { choice, type Option, type OptionDocs, parsed, requiredOption } from './option.ts';
 
 export const VARIABLES = {
   JobName: 'the name of the job',
@@ -27,44 +27,44 @@ export type Variables = Readonly<Record<keyof typeof VARIABLES, string>>;
 const NAMES = Object.keys(VARIABLES);
 const SAMPLE = Object.fromEntries(NAMES.map((name) => [name, name === 'Success' ? 'true' : 'x']));
 
-export type Written = (variables: Variables) => string;
+export type Renderer = (variables: Variables) => string;
 
 /** A template whose variables are inserted without escaping. */
-export function textTemplate(words: OptionWords): Option<Written | null> {
-  return template(words, TEMPLATE, (text) => writer(parseTemplate(text, NAMES)));
+export function textTemplate(docs: OptionDocs): Option<Renderer | null> {
+  return template(docs, TEMPLATE, (text) => renderer(parseTemplate(text, NAMES)));
 }
 
 export interface Body {
   /** The media type. */
   readonly type: string;
-  readonly write: Written;
+  readonly write: Renderer;
 }
 
 /**
  * A request body template. If it is JSON, variables are escaped so that it stays valid. The form `payload={…}`, which
  * Dkron's manual shows for Slack, is also supported.
  */
-export function bodyTemplate(words: OptionWords): Option<Body | null> {
-  return template(words, TEMPLATE, (text) => {
+export function bodyTemplate(docs: OptionDocs): Option<Body | null> {
+  return template(docs, TEMPLATE, (text) => {
     const parsed = parseTemplate(text, NAMES);
     const sample = parsed.render(SAMPLE);
-    if (isJsonText(sample)) return { type: 'application/json', write: writer(parsed, insideJson) };
+    if (isJsonText(sample)) return { type: 'application/json', write: renderer(parsed, insideJson) };
     if (!FORM.test(sample) || !isJsonText(sample.replace(FORM, '')))
-      return { type: 'text/plain; charset=utf-8', write: writer(parsed) };
-    const write = writer(parsed, (value) => encodeURIComponent(insideJson(value)));
+      return { type: 'text/plain; charset=utf-8', write: renderer(parsed) };
+    const write = renderer(parsed, (value) => encodeURIComponent(insideJson(value)));
     return { type: 'application/x-www-form-urlencoded', write };
   });
 }
 
 /** A URL template. Variables cannot change the host. */
-export function addressTemplate(words: OptionWords): Option<(variables: Variables) => URL> {
-  const option = template(words, ADDRESS, (text) => {
+export function urlTemplate(docs: OptionDocs): Option<(variables: Variables) => URL> {
+  const option = template(docs, ADDRESS, (text) => {
     const parsed = parseTemplate(text.trim(), NAMES);
     const isFixed = /^https?:\/\/[^/?#{}\s]+/i.test(text.trim());
     if (!isFixed || !URL.canParse(parsed.render(SAMPLE))) throw new CodedError('invalid', 'is not a valid URL');
     return (variables: Variables) => new URL(parsed.render(variables, encodeURIComponent));
   });
-  return needed({ ...option, read: (reader, name) => option.read(reader, name) ?? (() => NOWHERE) });
+  return requiredOption({ ...option, read: (reader, name) => option.read(reader, name) ?? (() => PLACEHOLDER_URL) });
 }
 
 /** Matches the field name at the start of a form body. */
@@ -72,12 +72,12 @@ const FORM = /^\s*[\w-]+=/;
 const TEMPLATE = 'a template';
 const ADDRESS = 'an address that begins with http:// or https://; variables are allowed after the host';
 /** A placeholder for when validation fails. */
-const NOWHERE = new URL('http://localhost/');
+const PLACEHOLDER_URL = new URL('http://localhost/');
 
 /** The value is null if the option is unset. `parse` reports errors by throwing `invalid`. */
-function template<Value>(words: OptionWords, allowed: string, parse: (text: string) => Value): Option<Value | null> {
+function template<Value>(docs: OptionDocs, allowed: string, parse: (text: string) => Value): Option<Value | null> {
   return {
-    ...words,
+    ...docs,
     type: 'template',
     read(reader, name) {
       const text = reader.text(name);
@@ -93,7 +93,7 @@ function template<Value>(words: OptionWords, allowed: string, parse: (text: stri
   };
 }
 
-function writer(parsed: Template, encode?: (value: string) => string): Written {
+function renderer(parsed: Template, encode?: (value: string) => string): Renderer {
   return (variables) => parsed.render(variables, encode);
 }
 
@@ -104,11 +104,11 @@ function isJsonText(text: string): boolean {
 /** The options of an outgoing HTTP request, shared by webhook notifications and the `http` processor. */
 
 export const REQUEST_OPTIONS = {
-  url: addressTemplate({ meaning: 'the URL; variables are allowed after the host' }),
+  url: urlTemplate({ meaning: 'the URL; variables are allowed after the host' }),
   method: choice({ meaning: 'the method', standard: '`POST`' }, ['POST', 'PUT', 'PATCH', 'GET', 'DELETE'], 'POST'),
   headers: parsed(
     { meaning: 'additional headers: lines of `Name: value`, or a list or an object of them' },
-    { type: 'headers', parse: parseHeaders, allowed: HEADERS, otherwise: [] },
+    { type: 'headers', parse: parseHeaders, allowed: HEADERS_SYNTAX, otherwise: [] },
   ),
   payload: bodyTemplate({ meaning: 'the body', standard: 'all available data, as JSON' }),
 } as const;

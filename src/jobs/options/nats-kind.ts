@@ -1,9 +1,9 @@
 import { type NatsUrl, parseNatsUrl } from '../../base/nats-url.ts';
-import { ANSWER_LIMIT, executorKind } from './executor-kind.ts';
-import { choice, needed, parsed, text } from './option.ts';
+import { executorKind, REQUEST_TIMEOUT } from './executor-kind.ts';
+import { choice, parsed, requiredOption, text } from './option.ts';
 
 /** A placeholder for when validation fails. */
-const NOWHERE: NatsUrl = { servers: [] };
+const PLACEHOLDER_URL: NatsUrl = { servers: [] };
 
 export const NATS = executorKind({
   label: 'NATS message',
@@ -12,7 +12,7 @@ export const NATS = executorKind({
   payload: { option: 'message' },
   hasMemoryLimit: false,
   options: {
-    url: needed(
+    url: requiredOption(
       parsed(
         {
           meaning: 'comma-separated server URLs; use `tls://` instead of `nats://` to require TLS',
@@ -22,11 +22,11 @@ export const NATS = executorKind({
           type: 'string',
           parse: parseServers,
           allowed: 'nats://host:4222 or tls://host:4222, or a comma-separated list of them',
-          otherwise: NOWHERE,
+          otherwise: PLACEHOLDER_URL,
         },
       ),
     ),
-    subject: needed(
+    subject: requiredOption(
       parsed(
         { meaning: 'the subject to publish to', form: { label: 'Subject', placeholder: 'orders.close' } },
         {
@@ -50,7 +50,7 @@ export const NATS = executorKind({
     userName: text({ meaning: 'the user name, if the server requires one and `url` has none' }),
     password: text({ meaning: "the user's password" }),
     debug: text({ meaning: 'any non-empty value makes the output more detailed' }),
-    timeout: ANSWER_LIMIT,
+    timeout: REQUEST_TIMEOUT,
   },
 });
 

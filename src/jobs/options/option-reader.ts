@@ -2,7 +2,7 @@
  * Reads options from a job's `executor_config` and collects validation errors. The API and the executors use the same
  * reader, so they always agree. It also reads the options of output processors and notification channels.
  */
-import type { Fault } from '../../base/errors.ts';
+import type { ValidationError } from '../../base/errors.ts';
 import { nearestName } from '../../base/nearest-name.ts';
 import { parseDuration } from '../duration.ts';
 import type { Json } from '../field-kinds.ts';
@@ -24,7 +24,7 @@ export type OptionsRead<Options> =
       readonly ignored: IgnoredOptions;
       readonly warnings: readonly string[];
     }
-  | { readonly type: 'faults'; readonly faults: readonly Fault[] };
+  | { readonly type: 'faults'; readonly faults: readonly ValidationError[] };
 
 /** The owner's name for error messages, and the path of the field that contains the options. */
 export interface OptionOwner {
@@ -36,10 +36,10 @@ export class OptionReader {
   readonly #owner: OptionOwner;
   readonly #config: ExecutorConfig;
   /** The keys that have been read. All other keys are reported as ignored. */
-  readonly #asked = new Set<string>();
+  readonly #readKeys = new Set<string>();
   /** The keys whose values need not be strings. */
   readonly #json = new Set<string>();
-  readonly #faults: Fault[] = [];
+  readonly #errors: ValidationError[] = [];
   readonly #warnings: string[] = [];
 
   /** `owner` is an executor name, or describes another kind of owner. */
@@ -50,7 +50,7 @@ export class OptionReader {
 
   /** Returns the value verbatim, or '' if it is unset. */
   text(key: string): string {
-    this.#asked.add(key);
+    this.#readKeys.add(key);
     const value = Object.hasOwn(this.#config, key) ? this.#config[key] : undefined;
     return typeof value === 'string' ? value : '';
   }
@@ -80,7 +80,7 @@ export class OptionReader {
 
   /** Returns any JSON value, or undefined if it is unset. */
   json(key: string): Json | undefined {
-    this.#asked.add(key);
+    this.#readKeys.add(key);
     this.#json.add(key);
     return Object.hasOwn(this.#config, key) ? this.#config[key] : undefined;
   }
@@ -88,7 +88,7 @@ export class OptionReader {
   /** `shown` replaces a value that is too large to echo back. */
   fault(key: string, allowed: string, message: string, shown?: string): void {
     const value = shown ?? this.#config[key] ?? null;
-    this.#faults.push({ field: `${this.#owner.field}.${key}`, value, allowed, message });
+    this.#errors.push({ field: `${this.#owner.field}.${key}`, value, allowed, message });
   }
 
   warn(message: string): void {
@@ -101,15 +101,15 @@ export class OptionReader {
       ([key, value]) => typeof value !== 'string' && !this.#json.has(key),
     );
     for (const [key] of notText) this.fault(key, 'a string', 'is not a string');
-    const keys = Object.keys(this.#config).filter((key) => !this.#asked.has(key));
-    const unused = [...this.#asked].filter((key) => !Object.hasOwn(this.#config, key));
-    if (this.#faults.length === 0)
+    const keys = Object.keys(this.#config).filter((key) => !this.#readKeys.has(key));
+    const unused = [...this.#readKeys].filter((key) => !Object.hasOwn(this.#config, key));
+    if (this.#errors.length === 0)
       return { type: 'options', options, ignored: { keys, unused }, warnings: this.#warnings };
-    return { type: 'faults', faults: [...this.#misspelt({ keys, unused }), ...this.#faults] };
+    return { type: 'faults', faults: [...this.#misspelt({ keys, unused }), ...this.#errors] };
   }
 
   /** Reports likely typos, which may explain why another option is missing. */
-  #misspelt({ keys, unused }: IgnoredOptions): readonly Fault[] {
+  #misspelt({ keys, unused }: IgnoredOptions): readonly ValidationError[] {
     const message = `is not an option of the ${this.#owner.name}`;
     return keys.slice(0, MISSPELT_MAX).flatMap((key) => {
       const allowed = nearestName(key, unused);
@@ -123,12 +123,12 @@ export class OptionReader {
 const MISSPELT_MAX = 10;
 
 /** Matches Go's `strconv.ParseBool`, which Dkron uses. */
-export function parseTruth(text: string): boolean | undefined {
+export function parseGoBool(text: string): boolean | undefined {
   if (/^(1|t|T|true|TRUE|True)$/.test(text)) return true;
   return /^(0|f|F|false|FALSE|False)$/.test(text) ? false : undefined;
 }
 
-export const TRUTH = 'true or false';
+export const BOOLEAN_SYNTAX = 'true or false';
 
 /** Returns milliseconds. As in Dkron, a bare number means seconds. */
 export function secondsOrDuration(text: string): number | undefined {
@@ -136,11 +136,11 @@ export function secondsOrDuration(text: string): number | undefined {
 }
 
 /** Returns milliseconds, null for `0s` (no limit, as in Dkron), or undefined if the text is invalid. */
-export function timeLimit(text: string): number | null | undefined {
+export function parseTimeLimit(text: string): number | null | undefined {
   const durationMs = parseDuration(text) ?? -1;
   if (durationMs < 0) return undefined;
   return durationMs === 0 ? null : durationMs;
 }
 
-export const DURATION = 'a duration such as 90s or 1h30m, or 0s for no limit';
-export const SIZE = 'a size, such as 512MB (B, KB, MB, GB, TB)';
+export const DURATION_SYNTAX = 'a duration such as 90s or 1h30m, or 0s for no limit';
+export const SIZE_SYNTAX = 'a size, such as 512MB (B, KB, MB, GB, TB)';

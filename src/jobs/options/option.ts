@@ -3,9 +3,16 @@
  * and the form in the web UI. As in Dkron, a job stores option values as strings.
  */
 import { parseSize } from '../size.ts';
-import { DURATION, type OptionReader, parseTruth, SIZE, TRUTH, timeLimit } from './option-reader.ts';
+import {
+  BOOLEAN_SYNTAX,
+  DURATION_SYNTAX,
+  type OptionReader,
+  parseGoBool,
+  parseTimeLimit,
+  SIZE_SYNTAX,
+} from './option-reader.ts';
 
-export interface OptionWords {
+export interface OptionDocs {
   /** The description in the reference. */
   readonly meaning: string;
   /** The default shown in the reference, if there is one. */
@@ -26,7 +33,7 @@ export interface OptionForm {
   readonly known?: readonly string[];
 }
 
-export interface Option<Value = unknown> extends OptionWords {
+export interface Option<Value = unknown> extends OptionDocs {
   /** The type name shown in the reference. */
   readonly type: string;
   readonly isNeeded?: true;
@@ -45,12 +52,12 @@ export function readTable<Table extends OptionTable>(table: Table, reader: Optio
 }
 
 /** Verbatim, including whitespace; '' if unset. */
-export function text(words: OptionWords): Option<string> {
-  return { ...words, type: 'string', read: (reader, name) => reader.text(name) };
+export function text(docs: OptionDocs): Option<string> {
+  return { ...docs, type: 'string', read: (reader, name) => reader.text(name) };
 }
 
 /** Reports an error if the option is missing or blank. */
-export function needed<Value>(option: Option<Value>): Option<Value> {
+export function requiredOption<Value>(option: Option<Value>): Option<Value> {
   return {
     ...option,
     isNeeded: true,
@@ -63,7 +70,7 @@ export function needed<Value>(option: Option<Value>): Option<Value> {
 
 /** Parses the trimmed value, falling back to `otherwise`. `allowed` describes valid values in error messages. */
 export function parsed<Value, Otherwise>(
-  words: OptionWords,
+  docs: OptionDocs,
   {
     type,
     parse,
@@ -76,25 +83,25 @@ export function parsed<Value, Otherwise>(
     readonly otherwise: Otherwise;
   },
 ): Option<Value | Otherwise> {
-  return { ...words, type, read: (reader, name) => reader.parsed(name, parse, allowed) ?? otherwise };
+  return { ...docs, type, read: (reader, name) => reader.parsed(name, parse, allowed) ?? otherwise };
 }
 
-export function truth(words: OptionWords): Option<boolean> {
-  return parsed(words, { type: 'boolean', parse: parseTruth, allowed: TRUTH, otherwise: false });
+export function booleanOption(docs: OptionDocs): Option<boolean> {
+  return parsed(docs, { type: 'boolean', parse: parseGoBool, allowed: BOOLEAN_SYNTAX, otherwise: false });
 }
 
 /** In milliseconds; null if unset or `0s`. */
-export function duration(words: OptionWords): Option<number | null> {
-  return parsed(words, { type: 'duration', parse: timeLimit, allowed: DURATION, otherwise: null });
+export function duration(docs: OptionDocs): Option<number | null> {
+  return parsed(docs, { type: 'duration', parse: parseTimeLimit, allowed: DURATION_SYNTAX, otherwise: null });
 }
 
 /** In bytes; null if unset. */
-export function size(words: OptionWords): Option<number | null> {
-  return parsed(words, { type: 'size', parse: parseSize, allowed: SIZE, otherwise: null });
+export function size(docs: OptionDocs): Option<number | null> {
+  return parsed(docs, { type: 'size', parse: parseSize, allowed: SIZE_SYNTAX, otherwise: null });
 }
 
-export function count(words: OptionWords, low: number, high: number, otherwise: number): Option<number> {
-  return parsed(words, {
+export function count(docs: OptionDocs, low: number, high: number, otherwise: number): Option<number> {
+  return parsed(docs, {
     type: `${low} to ${high}`,
     parse: (digits) => (/^[0-9]+$/.test(digits) && inRange(Number(digits), low, high) ? Number(digits) : undefined),
     allowed: `a whole number from ${low} to ${high}`,
@@ -103,11 +110,11 @@ export function count(words: OptionWords, low: number, high: number, otherwise: 
 }
 
 export function choice<const Word extends string>(
-  words: OptionWords,
+  docs: OptionDocs,
   known: readonly Word[],
   otherwise: NoInfer<Word>,
 ): Option<Word> {
-  return parsed(words, {
+  return parsed(docs, {
     type: known.map((word) => `\`${word}\``).join(', '),
     parse: (given) => known.find((word) => word.toLowerCase() === given.toLowerCase()),
     allowed: known.join(', '),
@@ -116,8 +123,8 @@ export function choice<const Word extends string>(
 }
 
 /** Validated but not decoded. Whitespace is removed; '' if unset. */
-export function base64(words: OptionWords): Option<string> {
-  return parsed(words, { type: 'base64', parse: base64Digits, allowed: 'base64', otherwise: '' });
+export function base64(docs: OptionDocs): Option<string> {
+  return parsed(docs, { type: 'base64', parse: base64Digits, allowed: 'base64', otherwise: '' });
 }
 
 /** Removes whitespace. Returns undefined if the rest is not base64. */
@@ -127,8 +134,8 @@ export function base64Digits(given: string): string | undefined {
 }
 
 /** A JSON object of strings. Numbers and booleans are converted to strings. */
-export function texts(words: OptionWords): Option<Readonly<Record<string, string>>> {
-  return parsed(words, {
+export function texts(docs: OptionDocs): Option<Readonly<Record<string, string>>> {
+  return parsed(docs, {
     type: 'object of strings',
     parse: parseTexts,
     allowed: 'a JSON object whose values are strings',

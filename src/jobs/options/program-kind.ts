@@ -2,14 +2,14 @@
  * Parses the manifest of a custom executor, which is a program installed on the nodes. The manifest declares how to
  * start it and which options it takes. Every custom executor also has `timeout`, `mem_limit` and `payload`.
  */
-import type { Fault } from '../../base/errors.ts';
+import type { ValidationError } from '../../base/errors.ts';
 import { withNearestName } from '../../base/nearest-name.ts';
 import { parseDuration } from '../duration.ts';
 import { isJsonMap, type Json, type JsonMap } from '../field-kinds.ts';
 import { splitWords } from '../split-words.ts';
 import type { ExecutorKind } from './executor-kind.ts';
-import { choice, duration, needed, type Option, type OptionValues, parsed, size, text } from './option.ts';
-import { parseTruth, TRUTH } from './option-reader.ts';
+import { choice, duration, type Option, type OptionValues, parsed, requiredOption, size, text } from './option.ts';
+import { BOOLEAN_SYNTAX, parseGoBool } from './option-reader.ts';
 
 export interface ProgramManifest {
   /** The program and its arguments. */
@@ -21,7 +21,7 @@ export interface ProgramManifest {
 
 export type ManifestRead =
   | { readonly type: 'manifest'; readonly manifest: ProgramManifest }
-  | { readonly type: 'faults'; readonly faults: readonly Fault[] };
+  | { readonly type: 'faults'; readonly faults: readonly ValidationError[] };
 
 const COMMON = {
   timeout: duration({ meaning: 'how long an attempt may take' }),
@@ -35,8 +35,8 @@ const FIELDS = ['command', 'meaning', 'user', 'options'];
 
 /** `name` is the executor name that jobs use. */
 export function readManifest(name: string, document: Json): ManifestRead {
-  const faults: Fault[] = [];
-  const fail: Fail = (field, value, allowed, message) => void faults.push({ field, value, allowed, message });
+  const errors: ValidationError[] = [];
+  const fail: Fail = (field, value, allowed, message) => void errors.push({ field, value, allowed, message });
   const fields = isJsonMap(document) ? document : {};
   if (!isJsonMap(document)) fail('', document, `an object with the fields ${FIELDS.join(', ')}`, 'is not an object');
   else checkFields(document, '', FIELDS, fail);
@@ -51,7 +51,7 @@ export function readManifest(name: string, document: Json): ManifestRead {
     if (Object.hasOwn(COMMON, option)) fail(`options.${option}`, described, 'another name', 'is a built-in option');
     return [option, readProgramOption(`options.${option}`, described, fail)] as const;
   });
-  if (faults.length > 0 || words === undefined) return { type: 'faults', faults };
+  if (errors.length > 0 || words === undefined) return { type: 'faults', faults: errors };
   const kind: ExecutorKind = {
     label: name,
     meaning: meaning as string,
@@ -70,7 +70,7 @@ function readWords(command: Json): ProgramManifest['words'] | undefined {
   return program === '' ? undefined : [program, ...rest];
 }
 
-type Fail = (field: string, value: Fault['value'], allowed: string, message: string) => void;
+type Fail = (field: string, value: ValidationError['value'], allowed: string, message: string) => void;
 
 interface Type {
   readonly parse: (text: string) => Json | undefined;
@@ -80,7 +80,7 @@ interface Type {
 const PROGRAM_TYPES: Readonly<Record<string, Type>> = {
   string: { parse: (text) => text, allowed: 'a text' },
   number: { parse: parseNumber, allowed: 'a number' },
-  boolean: { parse: parseTruth, allowed: TRUTH },
+  boolean: { parse: parseGoBool, allowed: BOOLEAN_SYNTAX },
   duration: { parse: parseSeconds, allowed: 'a duration such as 90s or 1h30m' },
   json: { parse: parseJson, allowed: 'JSON' },
 };
@@ -93,7 +93,7 @@ function readProgramOption(field: string, document: Json, fail: Fail): Option {
     fail(field, document, `an object with some of the fields ${OPTION_FIELDS.join(', ')}`, 'is not an object');
   const fields = isJsonMap(document) ? document : {};
   checkFields(fields, `${field}.`, OPTION_FIELDS, fail);
-  const { type: typeName = 'string', values, meaning = '', required = false, default: standard } = fields;
+  const { type: typeName = 'string', values, meaning = '', required = false, default: defaultValue } = fields;
   if (typeof meaning !== 'string') fail(`${field}.meaning`, meaning, 'a text', 'is not a string');
   if (typeof required !== 'boolean') fail(`${field}.required`, required, 'true or false', 'is not a boolean');
   const word = textOf(typeName);
@@ -103,19 +103,22 @@ function readProgramOption(field: string, document: Json, fail: Fail): Option {
   if (values !== undefined && !isList) fail(`${field}.values`, values, 'a list of strings', 'is not a list of strings');
   const words = {
     meaning: textOf(meaning),
-    ...(standard === undefined ? {} : { standard: `\`${textOf(standard)}\`` }),
+    ...(defaultValue === undefined ? {} : { standard: `\`${textOf(defaultValue)}\`` }),
   };
   const { parse, allowed } = type ?? (PROGRAM_TYPES['string'] as Type);
   const known = isList ? (values as readonly string[]) : null;
-  const otherwise = standard === undefined ? null : parse(textOf(standard));
-  if (otherwise === undefined || (known !== null && standard !== undefined && !known.includes(textOf(standard))))
-    fail(`${field}.default`, standard, known?.join(', ') ?? allowed, 'is not a valid value for this option');
+  const otherwise = defaultValue === undefined ? null : parse(textOf(defaultValue));
+  if (
+    otherwise === undefined ||
+    (known !== null && defaultValue !== undefined && !known.includes(textOf(defaultValue)))
+  )
+    fail(`${field}.default`, defaultValue, known?.join(', ') ?? allowed, 'is not a valid value for this option');
   const option = known === null ? typed() : chosen(known);
-  return required === true ? needed<unknown>(option) : option;
+  return required === true ? requiredOption<unknown>(option) : option;
 
   /** Converts the chosen value to the option's type, since the manifest lists strings. */
   function chosen(texts: readonly string[]): Option {
-    const one = choice<string>(words, texts, standard === undefined ? '' : textOf(standard));
+    const one = choice<string>(words, texts, defaultValue === undefined ? '' : textOf(defaultValue));
     return { ...one, read: (reader, name) => parse(one.read(reader, name)) ?? null };
   }
 

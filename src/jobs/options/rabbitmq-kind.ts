@@ -1,31 +1,36 @@
-import { ANSWER_LIMIT, executorKind } from './executor-kind.ts';
-import { base64, count, needed, type OptionValues, parsed, text, truth } from './option.ts';
+import { executorKind, REQUEST_TIMEOUT } from './executor-kind.ts';
+import { base64, booleanOption, count, type OptionValues, parsed, requiredOption, text } from './option.ts';
 import type { OptionReader } from './option-reader.ts';
 
 /** A placeholder for when validation fails. */
-const NOWHERE = new URL('amqp://localhost/');
+const PLACEHOLDER_URL = new URL('amqp://localhost/');
 
 const options = {
-  url: needed(
+  url: requiredOption(
     parsed(
       {
         meaning: 'the server and virtual host; use `amqps://` for TLS',
         form: { label: 'Server', placeholder: 'amqp://user:password@10.0.0.5:5672/' },
       },
-      { type: 'string', parse: parseUrl, allowed: 'amqp://host:5672/ or amqps://host:5671/', otherwise: NOWHERE },
+      {
+        type: 'string',
+        parse: parseUrl,
+        allowed: 'amqp://host:5672/ or amqps://host:5671/',
+        otherwise: PLACEHOLDER_URL,
+      },
     ),
   ),
   exchange: text({ meaning: 'the exchange that receives the message', standard: 'the default one, `amq.default`' }),
-  'queue.name': needed(
+  'queue.name': requiredOption(
     text({
       meaning: 'the queue, or the routing key if `exchange` is set',
       form: { label: 'Queue', placeholder: 'orders' },
     }),
   ),
-  'queue.create': truth({ meaning: 'create the queue if it does not exist' }),
-  'queue.durable': truth({ meaning: 'a created queue survives broker restarts' }),
-  'queue.auto_delete': truth({ meaning: 'a created queue is deleted when its last consumer disconnects' }),
-  'queue.exclusive': truth({ meaning: "a created queue is deleted when this run's connection closes" }),
+  'queue.create': booleanOption({ meaning: 'create the queue if it does not exist' }),
+  'queue.durable': booleanOption({ meaning: 'a created queue survives broker restarts' }),
+  'queue.auto_delete': booleanOption({ meaning: 'a created queue is deleted when its last consumer disconnects' }),
+  'queue.exclusive': booleanOption({ meaning: "a created queue is deleted when this run's connection closes" }),
   'message.body': text({ meaning: 'the message', form: { label: 'Message', lines: 2 } }),
   'message.base64Body': base64({ meaning: 'the message, if it is not text' }),
   'message.base64': base64({ meaning: "alias of `message.base64Body`, as used in Dkron's manual" }),
@@ -35,11 +40,11 @@ const options = {
     meaning: 'a message id that consumers can use for deduplication',
     standard: 'the same for all attempts of a run',
   }),
-  'message.mandatory': truth({
+  'message.mandatory': booleanOption({
     meaning: 'fail the run if the `exchange` cannot route the message to a queue',
     standard: '`false`',
   }),
-  timeout: ANSWER_LIMIT,
+  timeout: REQUEST_TIMEOUT,
 };
 
 export const RABBITMQ = executorKind({

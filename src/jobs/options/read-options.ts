@@ -13,7 +13,7 @@ type Read = (config: ExecutorConfig) => OptionsRead<unknown>;
  * These executors have interdependent options and hand-written parsers, so their tables are only documentation.
  * `executor-kinds.test.ts` keeps the two in sync.
  */
-const OWN_READERS: ReadonlyMap<string, Read> = new Map<string, Read>([
+const CUSTOM_READERS: ReadonlyMap<string, Read> = new Map<string, Read>([
   ['shell', readShellOptions],
   ['http', readHttpOptions],
   ['function', readFunctionOptions],
@@ -21,7 +21,7 @@ const OWN_READERS: ReadonlyMap<string, Read> = new Map<string, Read>([
 ]);
 
 export function readOptions(executor: string, config: ExecutorConfig): OptionsRead<unknown> {
-  const own = OWN_READERS.get(executor);
+  const own = CUSTOM_READERS.get(executor);
   if (own !== undefined) return own(config);
   const kind = kindOf(executor);
   // Only the nodes know a custom executor's options, so accept any strings.

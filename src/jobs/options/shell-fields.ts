@@ -1,10 +1,10 @@
 /** Validates the job fields `env`, `pipefail`, `processes` and `inputs`, and merges them into the executor options. */
-import type { Fault } from '../../base/errors.ts';
-import { asVariables, defaultInputs, neededInputs, withInputFields } from '../inputs.ts';
+import type { ValidationError } from '../../base/errors.ts';
+import { asVariables, defaultInputs, requiredInputs, withInputFields } from '../inputs.ts';
 import type { Job } from '../job.ts';
 import { JOB_DEFAULTS } from '../job-fields.ts';
-import { isStartedByHandAlone } from '../starts-by.ts';
-import { joinVariables, VARIABLE_NAME, VARIABLE_NAMES, writeVariables } from '../variables.ts';
+import { isManualOnly } from '../starts-by.ts';
+import { joinVariables, VARIABLE_NAME, VARIABLE_NAME_SYNTAX, writeVariables } from '../variables.ts';
 import { kindOf } from './executor-kinds.ts';
 import type { ExecutorConfig } from './option-reader.ts';
 
@@ -23,15 +23,15 @@ export function configWithFields({ executor, executorConfig, env, pipefail, proc
   };
 }
 
-export function checkInputs(job: Job): readonly Fault[] {
+export function checkInputs(job: Job): readonly ValidationError[] {
   const { executor, inputs, env } = job;
   if (inputs === null) return [];
   if (executor !== 'shell' && executor !== 'function') {
     const message = `are for shell jobs and functions, and the executor of this one is ${executor}`;
     return [{ field: 'inputs', value: inputs, allowed: 'none', message }];
   }
-  const twice = Object.keys(inputs).filter((name) => Object.hasOwn(env ?? {}, name));
-  const lacking = isStartedByHandAlone(job) ? [] : neededInputs(inputs);
+  const duplicates = Object.keys(inputs).filter((name) => Object.hasOwn(env ?? {}, name));
+  const withoutDefault = isManualOnly(job) ? [] : requiredInputs(inputs);
   const says = (message: string) => (name: string) => ({
     field: `inputs.${name}`,
     value: null,
@@ -39,22 +39,22 @@ export function checkInputs(job: Job): readonly Fault[] {
     message,
   });
   return [
-    ...twice.map((name) => ({
+    ...duplicates.map((name) => ({
       field: `env.${name}`,
       value: name,
       allowed: 'another name',
       message: 'is an input too',
     })),
-    ...lacking.map(says('has no default, which automatically triggered runs need')),
+    ...withoutDefault.map(says('has no default, which automatically triggered runs need')),
   ];
 }
 
-export function checkShellFields({ executor, env, pipefail, processes, background }: Job): readonly Fault[] {
+export function checkShellFields({ executor, env, pipefail, processes, background }: Job): readonly ValidationError[] {
   if (executor === 'shell') {
     return Object.entries(env ?? {}).flatMap(([name, value]) => {
       if (!VARIABLE_NAME.test(name))
         return [
-          { field: `env.${name}`, value: name, allowed: VARIABLE_NAMES, message: 'is not a valid variable name' },
+          { field: `env.${name}`, value: name, allowed: VARIABLE_NAME_SYNTAX, message: 'is not a valid variable name' },
         ];
       const allowed = 'a text without NUL characters';
       return value.includes('\0')

@@ -1,5 +1,5 @@
 import { executorKind } from './executor-kind.ts';
-import { base64, duration, needed, size, text, texts, truth } from './option.ts';
+import { base64, booleanOption, duration, requiredOption, size, text, texts } from './option.ts';
 
 export const SHELL = executorKind({
   label: 'Command',
@@ -8,7 +8,7 @@ export const SHELL = executorKind({
   payload: { option: 'payload', isBase64: true },
   hasMemoryLimit: true,
   options: {
-    command: needed(
+    command: requiredOption(
       text({
         isCommandLine: true,
         meaning:
@@ -16,13 +16,13 @@ export const SHELL = executorKind({
         form: { label: 'Command', lines: 3, placeholder: '/opt/report.sh --since yesterday' },
       }),
     ),
-    shell: truth({ meaning: 'run the command with `/bin/sh -c`; otherwise the node splits it into words' }),
+    shell: booleanOption({ meaning: 'run the command with `/bin/sh -c`; otherwise the node splits it into words' }),
     env: texts({ meaning: 'environment variables, as an object or as `A=1,B=2`' }),
     cwd: text({ meaning: "the command's working directory", standard: "the node's own" }),
     timeout: duration({ meaning: 'how long an attempt may take' }),
     mem_limit: size({ meaning: 'how much memory all its processes may use together' }),
     memory_limit: size({ meaning: "alias of `mem_limit`, as used in Dkron's manual" }),
-    pipefail: truth({ meaning: 'same as the job field `pipefail`' }),
+    pipefail: booleanOption({ meaning: 'same as the job field `pipefail`' }),
     processes: text({ meaning: 'same as the job field `processes`', standard: '1024' }),
     su: text({
       meaning:

@@ -1,19 +1,19 @@
 /** Parses the options of the `shell` executor, which are compatible with Dkron's. */
 import { JOB_DEFAULTS } from '../job-fields.ts';
-import { isShell, readFirstLine, unseenFailure } from '../shell-tokens.ts';
+import { findMaskedPipeFailure, isShell, readShebang } from '../shell-tokens.ts';
 import { parseSize } from '../size.ts';
 import { splitWords } from '../split-words.ts';
-import { readVariables, VARIABLE_NAMES, type Variables } from '../variables.ts';
+import { readVariables, VARIABLE_NAME_SYNTAX, type Variables } from '../variables.ts';
 import { base64Digits } from './option.ts';
 import {
-  DURATION,
+  BOOLEAN_SYNTAX,
+  DURATION_SYNTAX,
   type ExecutorConfig,
   OptionReader,
   type OptionsRead,
-  parseTruth,
-  SIZE,
-  TRUTH,
-  timeLimit,
+  parseGoBool,
+  parseTimeLimit,
+  SIZE_SYNTAX,
 } from './option-reader.ts';
 
 export interface ShellOptions {
@@ -39,14 +39,14 @@ export interface ShellOptions {
 
 export function readShellOptions(config: ExecutorConfig): OptionsRead<ShellOptions> {
   const reader = new OptionReader('shell', config);
-  const isPipefail = reader.parsed('pipefail', parseTruth, TRUTH) ?? false;
+  const isPipefail = reader.parsed('pipefail', parseGoBool, BOOLEAN_SYNTAX) ?? false;
   const { words, interpreter } = readCommand(reader, isPipefail);
   const environment = readEnvironment(reader);
   const directory = reader.parsed('cwd', withoutNul, 'a directory') ?? '';
-  const timeoutMs = reader.parsed('timeout', timeLimit, DURATION);
-  const limit = reader.parsed('mem_limit', parseSize, SIZE);
+  const timeoutMs = reader.parsed('timeout', parseTimeLimit, DURATION_SYNTAX);
+  const limit = reader.parsed('mem_limit', parseSize, SIZE_SYNTAX);
   // Dkron's documentation says `memory_limit`, while its code reads `mem_limit`.
-  const otherLimit = reader.parsed('memory_limit', parseSize, SIZE);
+  const otherLimit = reader.parsed('memory_limit', parseSize, SIZE_SYNTAX);
   const processesMax = reader.parsed('processes', parseProcesses, PROCESSES) ?? JOB_DEFAULTS.processes;
   const user = reader.parsed('su', parseUser, 'user, or user:group') ?? '';
   const payload = reader.parsed('payload', parseBase64, 'base64', 'is not base64');
@@ -70,20 +70,20 @@ type Command = Pick<ShellOptions, 'words' | 'interpreter'>;
 /** The result is discarded if there is a validation error. */
 function readCommand(reader: OptionReader, isPipefail: boolean): Command {
   const line = reader.needed('command');
-  const isForShell = reader.parsed('shell', parseTruth, TRUTH) ?? false;
+  const isForShell = reader.parsed('shell', parseGoBool, BOOLEAN_SYNTAX) ?? false;
   if (line.trim() === '') return NO_COMMAND;
   if (line.includes('\0')) {
     reader.fault('command', 'a text without NUL characters', 'contains a NUL character');
     return NO_COMMAND;
   }
-  const interpreter = readFirstLine(line);
+  const interpreter = readShebang(line);
   if (!isForShell && interpreter === null) return { words: readWords(reader, line, isPipefail), interpreter };
   checkLength(reader, 'command', line);
   const isShellScript = interpreter === null || isShell(interpreter);
   if (isShellScript && /\r(?:\n|$)/.test(line)) reader.warn(WINDOWS_LINES);
   if (isPipefail && !isShellScript) reader.warn(`pipefail has no effect: ${interpreter.join(' ')} reads the command`);
-  const part = isPipefail || !isShellScript ? undefined : unseenFailure(line);
-  if (part !== undefined) reader.warn(unseenText(part));
+  const part = isPipefail || !isShellScript ? undefined : findMaskedPipeFailure(line);
+  if (part !== undefined) reader.warn(pipefailWarning(part));
   return { words: ['/bin/sh', '-c', line], interpreter };
 }
 
@@ -103,7 +103,7 @@ function readWords(reader: OptionReader, line: string, isPipefail: boolean): She
   return [program, ...rest];
 }
 
-function unseenText(part: string): string {
+function pipefailWarning(part: string): string {
   const shown = part.length > PAIR_CHARACTERS_MAX ? `${part.slice(0, PAIR_CHARACTERS_MAX)}…` : part;
   return `pipefail is off: the run succeeds even if ${JSON.stringify(shown)} fails, since only the last part of a pipe counts; set pipefail to true`;
 }
@@ -150,6 +150,6 @@ const WINDOWS_LINES =
   'command has Windows line endings (CRLF): a shell treats each CR as part of the last word, so use LF';
 const PAIR_CHARACTERS_MAX = 40;
 const NO_COMMAND: Command = { words: [''], interpreter: null };
-const ENVIRONMENT = `NAME=value,NAME=value, or an object of strings; ${VARIABLE_NAMES}`;
+const ENVIRONMENT = `NAME=value,NAME=value, or an object of strings; ${VARIABLE_NAME_SYNTAX}`;
 const PROCESSES = 'a whole number above 0';
 const CLOSED = 'a line whose quotes are closed, or one for a shell, with "shell": "true"';

@@ -2,7 +2,7 @@
 import { defaultInputs, type InputValues } from '../inputs.ts';
 import type { Job } from '../job.ts';
 import { configWithFields } from '../options/shell-fields.ts';
-import type { SuppliedChange } from '../run.ts';
+import type { SuppliedOverrides } from '../run.ts';
 import { secretNames, secretNamesIn } from './references.ts';
 
 /** Includes references that another field overrides in the job as stored: a run's payload can bring an input's default back. */
@@ -18,7 +18,7 @@ export function secretsOfJob(job: Job): readonly string[] {
 }
 
 /** References in what the caller supplied, without those that were copied from the job. */
-export function secretsOfCaller({ executor = '', executorConfig, supplied }: SuppliedChange): readonly string[] {
+export function secretsOfCaller({ executor = '', executorConfig, supplied }: SuppliedOverrides): readonly string[] {
   const options = supplied?.isJobInput === true ? [] : secretNames(executor, executorConfig ?? {});
   return [...options, ...secretsOfValues(supplied?.inputs ?? {})];
 }

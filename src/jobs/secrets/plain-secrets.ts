@@ -8,10 +8,10 @@ import { readVariables, writeVariables } from '../variables.ts';
 import { mentionsSecrets } from './references.ts';
 
 /** Called for each secret that is found. */
-export type Found = (path: string, secret: string) => void;
+export type OnSecretFound = (path: string, secret: string) => void;
 
 /** Replaces secrets with `***`. `path` ends with the option name, as in `executor_config.url`. */
-export function withoutPlainSecrets(path: string, value: Json, found: Found = () => {}): Json {
+export function withoutPlainSecrets(path: string, value: Json, found: OnSecretFound = () => {}): Json {
   if (typeof value === 'string') return hideText(path, value, found);
   if (Array.isArray(value)) return value.map((item) => withoutPlainSecrets(path, item, found));
   if (!isJsonMap(value)) return value;
@@ -27,7 +27,7 @@ export function plainSecrets(path: string, value: Json): readonly string[] {
 }
 
 /** Returns the paths of secrets that are already masked, as in a job that was read without permission to see them. */
-export function hiddenSecrets(path: string, value: Json): readonly string[] {
+export function maskedSecrets(path: string, value: Json): readonly string[] {
   const paths = new Set<string>();
   withoutPlainSecrets(path, value, (one, secret) => {
     if (secret.trim() === MASK) paths.add(one);
@@ -35,40 +35,40 @@ export function hiddenSecrets(path: string, value: Json): readonly string[] {
   return [...paths];
 }
 
-function hideText(path: string, text: string, found: Found): string {
+function hideText(path: string, text: string, found: OnSecretFound): string {
   const name = path.slice(path.lastIndexOf('.') + 1);
   if (isSecretName(name)) {
-    if (text.trim() === '' || SWITCH.test(text) || mentionsSecrets(text)) return text;
+    if (text.trim() === '' || BOOLEAN_VALUE.test(text) || mentionsSecrets(text)) return text;
     found(path, text);
     return MASK;
   }
   const inside = (name === 'env' && hideVariables(path, text, found)) || hideJson(path, text, found);
   if (inside !== undefined) return inside;
   // One pattern may match a secret that another has just masked.
-  const tell = (secret: string): void => {
+  const report = (secret: string): void => {
     if (secret !== MASK || text.includes(MASK)) found(path, secret);
   };
   const lines =
-    name === 'headers' ? hideHeaders(path, text, found) : name === 'command' ? hideInCommand(text, tell) : text;
-  return hideInAddresses(lines, name === 'command', tell);
+    name === 'headers' ? hideHeaders(path, text, found) : name === 'command' ? hideInCommand(text, report) : text;
+  return hideInUrls(lines, name === 'command', report);
 }
 
 /** In a command, `$PASS` is a shell variable and not a secret. */
-function hideInAddresses(text: string, isCommand: boolean, found: (secret: string) => void): string {
+function hideInUrls(text: string, isCommand: boolean, found: (secret: string) => void): string {
   const hide = (all: string, shown: string, secret: string): string => {
     if (mentionsSecrets(secret) || (isCommand && secret.startsWith('$'))) return all;
     found(secret);
     return all.replace(`${shown}${secret}`, () => `${shown}${MASK}`);
   };
   return text
-    .replace(IN_ADDRESS, hide)
+    .replace(URL_PASSWORD, hide)
     .replace(IN_QUERY, (all, shown: string, name: string, secret: string) =>
       isSecretName(name) ? hide(all, shown, secret) : all,
     );
 }
 
 /** Returns undefined if the text is not a list of variables. */
-function hideVariables(path: string, text: string, found: Found): string | undefined {
+function hideVariables(path: string, text: string, found: OnSecretFound): string | undefined {
   const variables = readVariables(text);
   if (typeof variables === 'string') return undefined;
   const hidden = withoutPlainSecrets(path, variables, found) as typeof variables;
@@ -76,7 +76,7 @@ function hideVariables(path: string, text: string, found: Found): string | undef
 }
 
 /** Returns undefined if the text is not a JSON object or array. */
-function hideJson(path: string, text: string, found: Found): string | undefined {
+function hideJson(path: string, text: string, found: OnSecretFound): string | undefined {
   if (!/^\s*[[{]/.test(text)) return undefined;
   let value: Json;
   try {
@@ -91,7 +91,7 @@ function hideJson(path: string, text: string, found: Found): string | undefined 
   return JSON.stringify(hidden) === JSON.stringify(value) ? text : JSON.stringify(hidden);
 }
 
-function hideHeaders(path: string, text: string, found: Found): string {
+function hideHeaders(path: string, text: string, found: OnSecretFound): string {
   return text.replace(HEADER, (all, before: string, name: string, value: string) => {
     if (!isSecretName(name) || mentionsSecrets(value)) return all;
     found(`${path}.${name}`, value);
@@ -100,7 +100,7 @@ function hideHeaders(path: string, text: string, found: Found): string {
 }
 
 /** The user name may be empty. */
-const IN_ADDRESS = /(:\/\/[^/?#\s:@]*:)([^/?#\s@]+)@/g;
+const URL_PASSWORD = /(:\/\/[^/?#\s:@]*:)([^/?#\s@]+)@/g;
 const IN_QUERY = /([?&]([\w.-]+)=)([^&#\s"']+)/g;
 const HEADER = /^(\s*([\w-]+)\s*:\s*)(\S.*)$/gm;
 
@@ -112,7 +112,7 @@ function hideInCommand(text: string, found: (secret: string) => void): string {
   const hide = (all: string, before: string, value: string): string => {
     const secret = value.replace(/^(["'])(.*)\1$/s, '$2');
     const isFilledIn = !value.startsWith("'") && /[$`]/.test(value);
-    if (secret.trim() === '' || isFilledIn || SWITCH.test(secret)) return all;
+    if (secret.trim() === '' || isFilledIn || BOOLEAN_VALUE.test(secret)) return all;
     found(secret);
     return `${before}${MASK}`;
   };
@@ -150,16 +150,17 @@ export function isSecretName(name: string): boolean {
       .toLowerCase()
       .match(/[a-z]+/g) ?? [];
   const last = words.at(-1) ?? '';
-  const isBehind = words.length > 1 && BEHIND.has(last);
-  return isBehind || ALONE.test(words.join('')) || (SHORT.test(last) && !OTHERS.test(last));
+  const hasSecretSuffix = words.length > 1 && SECRET_SUFFIXES.has(last);
+  return hasSecretSuffix || SECRET_WORD.test(words.join('')) || (SHORT.test(last) && !FALSE_POSITIVES.test(last));
 }
 
 /** A boolean value, as in `USE_AUTH=true`, is not a secret. */
-export const SWITCH = /^\s*(?:true|false|yes|no|on|off)\s*$/i;
+export const BOOLEAN_VALUE = /^\s*(?:true|false|yes|no|on|off)\s*$/i;
 
-const ALONE =
+const SECRET_WORD =
   /(passwords?|passwd|passwort|kennwort|passphrase|passcode|passkey|secret|token|credentials?|creds|authorization|cookie|jwt|(api|access|secret|private|master)key)$/;
-const BEHIND: ReadonlySet<string> = new Set(['key', 'pass', 'pwd', 'auth']);
+const SECRET_SUFFIXES: ReadonlySet<string> = new Set(['key', 'pass', 'pwd', 'auth']);
 const SHORT = /(pass|pwd|pw)$/;
 /** False positives: the shell's working directory, and ordinary words that end in "pass". */
-const OTHERS = /^(old)?pwd$|(com|by|tres|sur|over|under|low|high|band|all|first|second|last|single|multi|one|two)pass$/;
+const FALSE_POSITIVES =
+  /^(old)?pwd$|(com|by|tres|sur|over|under|low|high|band|all|first|second|last|single|multi|one|two)pass$/;

@@ -16,7 +16,7 @@ import { isObjectText, readVariables, writeVariables } from '../variables.ts';
 export const SECRETS_MAX = 32;
 
 /** Returns the value of a secret. */
-export type Fill = (name: string) => string;
+export type SecretResolver = (name: string) => string;
 
 /** A quick pre-check: without the text `secret:`, there are no references to resolve and no escapes to remove. */
 export function mentionsSecrets(...parts: readonly unknown[]): boolean {
@@ -43,7 +43,7 @@ export function secretNamesIn(text: string): readonly string[] {
 }
 
 /** Substitutes secrets, except in options that become a command line, which every user on the machine can read. */
-export function withSecrets(executor: string, config: ExecutorConfig, fill: Fill): ExecutorConfig {
+export function withSecrets(executor: string, config: ExecutorConfig, fill: SecretResolver): ExecutorConfig {
   const filled = Object.entries(config).map(([name, value]) => {
     // Check the decoded variables too, because merging them with others re-encodes them.
     const decoded = name === 'env' && typeof value === 'string' ? readVariables(value) : null;
@@ -56,7 +56,7 @@ export function isCommandLine(executor: string, option: string): boolean {
   return optionOf(executor, option)?.isCommandLine === true;
 }
 
-function fillOption(executor: string, name: string, value: Json, fill: Fill): Json {
+function fillOption(executor: string, name: string, value: Json, fill: SecretResolver): Json {
   const option = optionOf(executor, name);
   if (option?.isCommandLine === true) return value;
   if (typeof value !== 'string') return mapTexts(value, (text) => fillText(text, fill));
@@ -83,7 +83,7 @@ function mapTexts(value: Json, change: (text: string) => string): Json {
 }
 
 /** Resolves each variable separately, since a secret may contain a comma. Returns undefined for invalid JSON. */
-function fillVariables(text: string, fill: Fill): string | undefined {
+function fillVariables(text: string, fill: SecretResolver): string | undefined {
   const variables = readVariables(text);
   if (typeof variables === 'string') {
     if (isObjectText(text)) return undefined;
@@ -95,13 +95,13 @@ function fillVariables(text: string, fill: Fill): string | undefined {
   );
 }
 
-function fillHeaders(text: string, fill: Fill): string | undefined {
+function fillHeaders(text: string, fill: SecretResolver): string | undefined {
   const headers = parseHeaders(text.trim());
   return headers && JSON.stringify(headers.map(([name, value]) => `${name}: ${fillText(value, fill)}`));
 }
 
 /** Substitutes secrets in a string. If the string is JSON, the values are escaped accordingly. */
-export function fillText(text: string, fill: Fill): string {
+export function fillText(text: string, fill: SecretResolver): string {
   const [, dollars = '', only] = WHOLE.exec(text.trim()) ?? [];
   if (only !== undefined) return dollars === '' ? fill(only) : text.replace('$', '');
   if (isJsonText(text)) {
@@ -122,12 +122,12 @@ export function fillText(text: string, fill: Fill): string {
 }
 
 /** Escapes a string so that `fillText` returns it unchanged. */
-export function keptAsText(text: string): string {
+export function escapeReferences(text: string): string {
   if (WHOLE.test(text.trim())) return text.replace('secret:', () => '$secret:');
   if (isJsonText(text)) {
     return text.replace(JSON_STRING, (token) => {
       const own = JSON.parse(token) as string;
-      const kept = keptAsText(own);
+      const kept = escapeReferences(own);
       return kept === own ? token : JSON.stringify(kept);
     });
   }
@@ -136,7 +136,7 @@ export function keptAsText(text: string): string {
 
 /** Escapes every reference in a run's payload options. Call it last: decoding the options afterwards could create a reference. */
 export function withoutReferences(config: ExecutorConfig): ExecutorConfig {
-  return mapTexts(config, keptAsText) as ExecutorConfig;
+  return mapTexts(config, escapeReferences) as ExecutorConfig;
 }
 
 function isJsonText(text: string): boolean {
@@ -150,7 +150,7 @@ function isJsonText(text: string): boolean {
 }
 
 /** Returns texts that look like references but are not resolved: in a command line, or with an invalid name. */
-export function misnamedSecrets(executor: string, config: ExecutorConfig): readonly string[] {
+export function unresolvedReferences(executor: string, config: ExecutorConfig): readonly string[] {
   if (!mentionsSecrets(config)) return [];
   const read = secretNames(executor, config);
   const texts = JSON.stringify(config).match(/(?<=["=]|: )secret:[^\s"'\\,]+|(?<!\$)\$\{secret:[^\s"'\\}]*\}/g) ?? [];

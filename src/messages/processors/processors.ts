@@ -10,7 +10,7 @@ type OptionsOf<Name extends ProcessorName> = OptionValues<(typeof PROCESSORS)[Na
 
 type OpenProcessor = (result: Result, tools: ProcessorTools, signal: AbortSignal) => Promise<void>;
 
-const DONE_BY: { readonly [Name in ProcessorName]: Processor<OptionsOf<Name>> } = {
+const IMPLEMENTATIONS: { readonly [Name in ProcessorName]: Processor<OptionsOf<Name>> } = {
   log: async (_options, { execution, output }, { log }) => {
     const { id, job, node, run, outcome } = execution;
     log.info(`output of ${job.name}`, { job: job.name, run, execution: id, node, outcome, output });
@@ -27,6 +27,6 @@ export function openProcessor(name: string, given: Readonly<Record<string, strin
   const read = readProcessor(name, PROCESSORS[name], given);
   if (read.type === 'faults') return null;
   // Safe cast: the options and the implementation were looked up by the same name.
-  const process = DONE_BY[name] as Processor<unknown>;
+  const process = IMPLEMENTATIONS[name] as Processor<unknown>;
   return (...rest) => process(read.options, ...rest);
 }

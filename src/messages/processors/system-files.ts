@@ -9,7 +9,7 @@ const DKRON_FOLDER = '/var/log/dkron';
  * The write in progress. Writes are serialised because a hung network share blocks a thread, and the process has only
  * four for all file I/O, including the Raft log.
  */
-let present: Promise<void> | null = null;
+let currentWrite: Promise<void> | null = null;
 
 export async function writeFiles(
   { log_dir: folder }: { readonly log_dir: string },
@@ -17,17 +17,17 @@ export async function writeFiles(
   _tools: ProcessorTools,
   signal: AbortSignal,
 ): Promise<void> {
-  while (present !== null && !signal.aborted)
-    await Promise.race([Promise.allSettled([present]), once(signal, 'abort')]);
+  while (currentWrite !== null && !signal.aborted)
+    await Promise.race([Promise.allSettled([currentWrite]), once(signal, 'abort')]);
   signal.throwIfAborted();
-  present = writeWhole(folder.trim() || DKRON_FOLDER, result).finally(() => {
-    present = null;
+  currentWrite = writeAtomically(folder.trim() || DKRON_FOLDER, result).finally(() => {
+    currentWrite = null;
   });
-  await present;
+  await currentWrite;
 }
 
 /** Writes and renames, so that readers never see a partial file. */
-async function writeWhole(directory: string, { execution, output }: Result): Promise<void> {
+async function writeAtomically(directory: string, { execution, output }: Result): Promise<void> {
   await mkdir(directory, { recursive: true });
   const path = join(directory, `${execution.id}.log`);
   await writeFile(`${path}.part`, output);

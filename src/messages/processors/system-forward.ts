@@ -1,5 +1,5 @@
 import { createConnection } from 'node:net';
-import { ADDRESS_MS } from '../../base/system-outgoing.ts';
+import { CONNECT_ATTEMPT_MS } from '../../base/system-outgoing.ts';
 import type { ProcessorTools, Result } from './processor.ts';
 
 export interface ForwardedEvent {
@@ -15,7 +15,7 @@ export interface ForwardedEvent {
 /** Sends one event with version 1 of the Forward protocol of Fluentd and Fluent Bit. */
 export function forward({ host, port, tag, atMs, record, chunk }: ForwardedEvent, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
-    const socket = createConnection({ host, port, autoSelectFamilyAttemptTimeout: ADDRESS_MS });
+    const socket = createConnection({ host, port, autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS });
     signal.addEventListener('abort', () => socket.destroy(), { once: true });
     let answer = '';
     socket.on('data', (bytes) => {

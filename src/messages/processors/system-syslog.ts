@@ -20,20 +20,20 @@ export async function writeSyslog(
   const lines = output.split('\n').filter((line) => line.trim() !== '');
   if (lines.length === 0) return;
   const input = lines
-    .flatMap((line) => inPieces(line, LINE_BYTES_MAX - Buffer.byteLength(name)))
+    .flatMap((line) => splitByBytes(line, LINE_BYTES_MAX - Buffer.byteLength(name)))
     .map((piece) => `${name}${piece}\n`)
     .join('');
-  const words = ['-t', 'carillon', '-p', 'cron.info', ...(socket.trim() === '' ? [] : ['-u', socket.trim()])];
+  const args = ['-t', 'carillon', '-p', 'cron.info', ...(socket.trim() === '' ? [] : ['-u', socket.trim()])];
   // Without this option, `logger` silently drops lines if the socket has no listener.
-  let complaint = await runLogger(['--socket-errors=on', ...words], input, signal);
+  let failure = await runLogger(['--socket-errors=on', ...args], input, signal);
   // BusyBox lacks the option, and fails before it has logged anything.
-  if (complaint.includes('unrecognized option')) complaint = await runLogger(words, input, signal);
-  if (complaint !== '') throw new Error(complaint);
+  if (failure.includes('unrecognized option')) failure = await runLogger(args, input, signal);
+  if (failure !== '') throw new Error(failure);
 }
 
 /** Returns the error message, or '' on success. */
-async function runLogger(words: readonly string[], input: string, signal: AbortSignal): Promise<string> {
-  const logger = spawn('logger', words, { stdio: ['pipe', 'ignore', 'pipe'], signal });
+async function runLogger(args: readonly string[], input: string, signal: AbortSignal): Promise<string> {
+  const logger = spawn('logger', args, { stdio: ['pipe', 'ignore', 'pipe'], signal });
   const ended = new Promise<number | null>((resolve, reject) => {
     logger.on('error', reject);
     logger.on('close', resolve);
@@ -41,12 +41,12 @@ async function runLogger(words: readonly string[], input: string, signal: AbortS
   // `logger` may exit before reading all input.
   logger.stdin.on('error', () => {});
   logger.stdin.end(input);
-  const [code, said] = await Promise.all([ended, text(logger.stderr)]);
-  return oneLine(said) || (code === 0 ? '' : `logger: exit code ${code}`);
+  const [code, stderr] = await Promise.all([ended, text(logger.stderr)]);
+  return oneLine(stderr) || (code === 0 ? '' : `logger: exit code ${code}`);
 }
 
 /** Splits at character boundaries. */
-function inPieces(line: string, bytesMax: number): readonly string[] {
+function splitByBytes(line: string, bytesMax: number): readonly string[] {
   if (Buffer.byteLength(line) <= bytesMax) return [line];
   const pieces = [''];
   let bytes = 0;

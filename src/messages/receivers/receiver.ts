@@ -1,15 +1,15 @@
 /** The interface of a receiver (a notification channel). `receivers.ts` lists all receiver types. */
-import type { Fault } from '../../base/errors.ts';
+import type { ValidationError } from '../../base/errors.ts';
 import { withNearestName } from '../../base/nearest-name.ts';
 import type { Happening } from '../../jobs/happening.ts';
 import { type OptionTable, type OptionValues, readTable } from '../../jobs/options/option.ts';
 import { OptionReader } from '../../jobs/options/option-reader.ts';
-import type { Letter } from '../letter.ts';
+import type { RenderedNotification } from '../letter.ts';
 import type { SendPost } from '../system-post.ts';
-import type { Readers } from '../wishes.ts';
+import type { Audience } from '../wishes.ts';
 
 /** Resolves once the notification is delivered. Rejects with a reason that is free of secrets. */
-export type Send = (letter: Letter, tools: Tools, signal: AbortSignal) => Promise<void>;
+export type Send = (rendered: RenderedNotification, tools: Tools, signal: AbortSignal) => Promise<void>;
 
 export interface Tools {
   readonly post: SendPost;
@@ -25,15 +25,15 @@ export interface Tools {
 export interface ReceiverKind {
   /** Description for the manual. */
   readonly does: string;
-  readonly readers: Readers;
+  readonly readers: Audience;
   /** The default event types, for rules without `on`. */
   readonly happenings: readonly Happening[];
   readonly options: OptionTable;
-  readonly open: (given: Readonly<Record<string, string>>, place: string) => Opened;
+  readonly open: (given: Readonly<Record<string, string>>, path: string) => Opened;
 }
 
 /** The send function, or the validation errors of the options. */
-export type Opened = Send | readonly Fault[];
+export type Opened = Send | readonly ValidationError[];
 
 export function receiverKind<Table extends OptionTable>(
   kind: Pick<ReceiverKind, 'does' | 'readers' | 'happenings'> & {
@@ -43,15 +43,15 @@ export function receiverKind<Table extends OptionTable>(
 ): ReceiverKind {
   return {
     ...kind,
-    open(given, place) {
-      const reader = new OptionReader({ name: 'receiver', field: place }, given);
+    open(given, path) {
+      const reader = new OptionReader({ name: 'receiver', field: path }, given);
       const read = reader.result(readTable(kind.options, reader));
       if (read.type === 'faults') return read.faults;
       const { keys } = read.ignored;
       const known = Object.keys(kind.options);
       if (keys.length === 0) return (...rest) => kind.send(read.options, ...rest);
       return keys.map((key) => ({
-        field: `${place}.${withNearestName(key, known)}`,
+        field: `${path}.${withNearestName(key, known)}`,
         value: undefined,
         allowed: known.join(', ') || 'no options',
         message: 'is not known',

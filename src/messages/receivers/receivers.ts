@@ -1,9 +1,9 @@
 import { HAPPENINGS, type Happening } from '../../jobs/happening.ts';
 import { REQUEST_OPTIONS } from '../../jobs/options/message-variables.ts';
 import { text } from '../../jobs/options/option.ts';
-import { writeEvent } from '../letter.ts';
+import { renderEvent } from '../letter.ts';
 import { signedPost } from '../signature.ts';
-import { PROBLEMS } from '../wishes.ts';
+import { PROBLEM_EVENTS } from '../wishes.ts';
 import { type ReceiverKind, receiverKind } from './receiver.ts';
 import { SLACK } from './slack.ts';
 import { CRONITOR, HEALTHCHECKS } from './watchdogs.ts';
@@ -13,22 +13,26 @@ const NATS_EVENT = receiverKind({
   readers: 'programs',
   happenings: Object.keys(HAPPENINGS) as Happening[],
   options: {},
-  send: (_options, letter, { publish, cluster }, signal) =>
-    publish(`carillon.${cluster}.events.job.${letter.variables.Happening}`, JSON.stringify(writeEvent(letter)), signal),
+  send: (_options, rendered, { publish, cluster }, signal) =>
+    publish(
+      `carillon.${cluster}.events.job.${rendered.variables.Happening}`,
+      JSON.stringify(renderEvent(rendered)),
+      signal,
+    ),
 });
 
 const WEBHOOK = receiverKind({
   does: 'sends an HTTP request',
   readers: 'programs',
-  happenings: PROBLEMS,
+  happenings: PROBLEM_EVENTS,
   options: {
     ...REQUEST_OPTIONS,
     secret: text({ meaning: 'the signing key', standard: 'that of `--webhook-secret-file`' }),
   },
-  async send({ secret, ...request }, letter, tools, signal) {
-    const event = () => JSON.stringify(writeEvent(letter));
-    const signed = { id: letter.message.id, atMs: tools.now(), secret: secret || tools.secret };
-    await tools.post(signedPost(request, letter.variables, event, signed), signal);
+  async send({ secret, ...request }, rendered, tools, signal) {
+    const event = () => JSON.stringify(renderEvent(rendered));
+    const signed = { id: rendered.message.id, atMs: tools.now(), secret: secret || tools.secret };
+    await tools.post(signedPost(request, rendered.variables, event, signed), signal);
   },
 });
 

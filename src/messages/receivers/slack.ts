@@ -1,6 +1,6 @@
-import { addressTemplate } from '../../jobs/options/message-variables.ts';
-import type { Letter } from '../letter.ts';
-import { PROBLEMS } from '../wishes.ts';
+import { urlTemplate } from '../../jobs/options/message-variables.ts';
+import type { RenderedNotification } from '../letter.ts';
+import { PROBLEM_EVENTS } from '../wishes.ts';
 import { receiverKind } from './receiver.ts';
 
 /** Slack splits longer messages, even inside a code block. Discord rejects them. */
@@ -9,23 +9,23 @@ const CHARACTERS_MAX = { slack: 4_000, discord: 2_000 };
 export const SLACK = receiverKind({
   does: 'posts to Slack, or to a Slack-compatible service such as Mattermost, Rocket.Chat or Discord (`/slack`)',
   readers: 'people',
-  happenings: PROBLEMS,
-  options: { url: addressTemplate({ meaning: 'the URL of the incoming webhook' }) },
-  async send({ url }, letter, { post }, signal) {
-    const address = url(letter.variables);
+  happenings: PROBLEM_EVENTS,
+  options: { url: urlTemplate({ meaning: 'the URL of the incoming webhook' }) },
+  async send({ url }, rendered, { post }, signal) {
+    const address = url(rendered.variables);
     const charactersMax = CHARACTERS_MAX[/(^|\.)discord(app)?\.com$/.test(address.hostname) ? 'discord' : 'slack'];
-    const body = JSON.stringify({ text: slackText(letter, charactersMax) });
+    const body = JSON.stringify({ text: slackText(rendered, charactersMax) });
     await post({ method: 'POST', url: address, headers: [['Content-Type', 'application/json']], body }, signal);
   },
 });
 
-function slackText({ title, facts, output, variables }: Letter, charactersMax: number): string {
+function slackText({ title, facts, output, variables }: RenderedNotification, charactersMax: number): string {
   const lines = facts.map(([name, value]) => `${name}: ${asText(value)}`);
   const head = [`*<${variables.Link}|${asText(title)}>*`, ...lines].join('\n');
   if (output === '') return head;
   const [open, close] = ['\n```\n', '\n```'];
   // A fence inside the output would end the block.
-  const shown = withoutMarks(output.replaceAll('```', "'''"));
+  const shown = escapeMarkup(output.replaceAll('```', "'''"));
   const excess = head.length + open.length + shown.length + close.length - charactersMax;
   // Truncation may have split an entity such as `&amp;`.
   const end = excess > 0 ? shown.slice(excess).replace(/^[a-z]{0,3};/, '') : shown;
@@ -34,9 +34,9 @@ function slackText({ title, facts, output, variables }: Letter, charactersMax: n
 
 /** Escapes markup and defuses mentions such as `@all`. */
 function asText(text: string): string {
-  return withoutMarks(text).replace(/@(?=all|channel|here|everyone)/gi, '@\u200b');
+  return escapeMarkup(text).replace(/@(?=all|channel|here|everyone)/gi, '@\u200b');
 }
 
-function withoutMarks(text: string): string {
+function escapeMarkup(text: string): string {
   return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 }

@@ -1,7 +1,7 @@
 /** A priority queue of keys by deadline, used for due jobs and for the start and end of waits. */
 import { Heap } from '../../base/heap.ts';
 
-interface Alarm {
+interface Deadline {
   readonly key: string;
   readonly atMs: number;
 }
@@ -9,7 +9,7 @@ interface Alarm {
 /** Short waits leave stale heap entries. The heap is rebuilt once it exceeds twice the live keys plus this. */
 const STALE_MAX = 1_000;
 
-export class Alarms {
+export class DeadlineQueue {
   #heap = soonestFirst();
   /** The current time of each key; heap entries that differ are stale. */
   readonly #times = new Map<string, number>();
@@ -23,16 +23,16 @@ export class Alarms {
       this.#times.set(key, atMs);
       this.#heap.push({ key, atMs });
     }
-    if (this.#heap.size > 2 * this.#times.size + STALE_MAX) this.#tidy();
+    if (this.#heap.size > 2 * this.#times.size + STALE_MAX) this.#rebuild();
   }
 
   /** Makes every key due immediately. */
   ring(): void {
     for (const key of this.#times.keys()) this.#times.set(key, 0);
-    this.#tidy();
+    this.#rebuild();
   }
 
-  #tidy(): void {
+  #rebuild(): void {
     this.#heap = soonestFirst();
     for (const [key, atMs] of this.#times) this.#heap.push({ key, atMs });
   }
@@ -59,7 +59,7 @@ export class Alarms {
   take(nowMs: number, max = Number.POSITIVE_INFINITY): string[] {
     const due: string[] = [];
     while (due.length < max && this.nextMs <= nowMs) {
-      const { key } = this.#heap.pop() as Alarm;
+      const { key } = this.#heap.pop() as Deadline;
       this.#times.delete(key);
       due.push(key);
     }
@@ -72,6 +72,6 @@ export class Alarms {
   }
 }
 
-function soonestFirst(): Heap<Alarm> {
+function soonestFirst(): Heap<Deadline> {
   return new Heap((left, right) => left.atMs < right.atMs);
 }

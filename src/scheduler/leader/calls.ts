@@ -11,12 +11,12 @@ import type { ClientCommand } from '../state/command.ts';
 import type { CompleteAnswer, Intent, WriteCall } from '../state/intent.ts';
 import { failedRequest, isFatal } from '../state/quarantine.ts';
 import type { State } from '../state/state.ts';
-import { type Completed, type Completing, complete } from './complete.ts';
+import { type Completed, type CompletionContext, complete } from './complete.ts';
 import type { Reservations } from './reservations.ts';
 import type { Roster } from './roster.ts';
 import type { Schedules } from './schedules.ts';
 
-export interface CallsOptions {
+export interface ClientRequestsOptions {
   readonly state: State;
   readonly schedules: Schedules;
   readonly roster: Roster;
@@ -24,7 +24,7 @@ export interface CallsOptions {
   readonly clock: Clock;
   readonly random: Random;
   /** Returns null until the cluster time and settings are known. */
-  readonly moment: () => Pick<Completing, 'nowMs' | 'isSettled'> | null;
+  readonly moment: () => Pick<CompletionContext, 'nowMs' | 'isSettled'> | null;
   /** `isQuiet`: no client is waiting for the commit itself. */
   readonly propose: (
     command: ClientCommand,
@@ -38,11 +38,11 @@ export interface CallsOptions {
 /** A request proposed within this time is not proposed again. */
 const IN_FLIGHT_MS = 2_500;
 
-export class Calls {
-  readonly #options: CallsOptions;
-  readonly #turns = new JobTurns(({ call, reply }) => this.take(call, reply));
+export class ClientRequests {
+  readonly #options: ClientRequestsOptions;
+  readonly #turns = new JobSerializer(({ call, reply }) => this.take(call, reply));
 
-  constructor(options: CallsOptions) {
+  constructor(options: ClientRequestsOptions) {
     this.#options = options;
   }
 
@@ -65,7 +65,7 @@ export class Calls {
   }
 
   /** An uncaught exception would stop this leader, and the retried request would then stop the next one. */
-  #complete(call: WriteCall, now: Pick<Completing, 'nowMs' | 'isSettled'>): Completed {
+  #complete(call: WriteCall, now: Pick<CompletionContext, 'nowMs' | 'isSettled'>): Completed {
     const { state, schedules, roster, random, onError } = this.#options;
     try {
       return complete({ state, schedules, roster, random, ...now }, call);
@@ -123,7 +123,7 @@ const WAITING_MAX = 1_000;
  * Serialises changes to each job, so that each command is built from the state left by the previous one. Built
  * concurrently, all but the first would be stale and retried, and n changes would cost O(n²) entries.
  */
-class JobTurns {
+class JobSerializer {
   readonly #complete: (call: WaitingCall) => void;
   /** Scope of the in-flight request, by job name. */
   readonly #turns = new Map<string, string>();

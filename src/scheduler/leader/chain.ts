@@ -9,14 +9,14 @@ import {
 } from '../../jobs/catch-up.ts';
 import type { Job } from '../../jobs/job.ts';
 import { dayStartOf, nextInstant } from '../../jobs/next.ts';
-import { heldUntilMs, pausesOf } from '../../jobs/pause.ts';
-import { lineOf } from '../../jobs/promise.ts';
+import { pausedThroughMs, pausesOf } from '../../jobs/pause.ts';
+import { dailyCronAt } from '../../jobs/promise.ts';
 import { parseSchedule } from '../../jobs/schedule.ts';
-import { spreadNumber } from '../../jobs/spread.ts';
+import { hashedValue } from '../../jobs/spread.ts';
 import { statusRow } from '../state/applying.ts';
 import type { Closing, FireItem, Opening } from '../state/command.ts';
 import { isAtLevel } from '../state/feature-level.ts';
-import { endMsOf, isSpent } from '../state/max-runs.ts';
+import { endMsOf, hasReachedMaxRuns } from '../state/max-runs.ts';
 import type { JobRow } from '../state/rows.ts';
 import type { State } from '../state/state.ts';
 import type { StatusRow } from '../state/status-row.ts';
@@ -39,21 +39,21 @@ export function delayMs({ name, jitterMs }: Job, source: FireSource): number {
   const dueMs = jitterMs === null ? null : nextDue(source);
   if (jitterMs === null || dueMs === null) return 0;
   const afterMs = nextDue({ ...source, cursorMs: dueMs }) ?? Number.POSITIVE_INFINITY;
-  return spreadNumber(name, JITTER, Math.max(1, Math.min(jitterMs, afterMs - dueMs)));
+  return hashedValue(name, JITTER, Math.max(1, Math.min(jitterMs, afterMs - dueMs)));
 }
 
 /** Hash index for jitter, after those of the schedule's fields. */
 const JITTER = 6;
 
 /**
- * Returns the job's due links, without targets. `heldSinceMs` is when the job entered the backlog for lack of a slot.
+ * Returns the job's due links, without targets. `backloggedSinceMs` is when the job entered the backlog for lack of a slot.
  */
 export function dueItems(
   schedules: Schedules,
   state: State,
   row: JobRow,
   nowMs: number,
-  heldSinceMs: number | null = null,
+  backloggedSinceMs: number | null = null,
 ): readonly FireItem[] {
   const { job } = row;
   const status = statusRow(state, row.uid);
@@ -64,16 +64,23 @@ export function dueItems(
   const sinceMs = Math.min(...pauses.map((pause) => pause.sinceMs));
   // Times that found no slot before the pause still count as missed.
   const before =
-    heldSinceMs === null || pauses.length === 0 ? null : planWhileFull(job, timed, sinceMs - 1, heldSinceMs);
+    backloggedSinceMs === null || pauses.length === 0
+      ? null
+      : planBacklogged(job, timed, sinceMs - 1, backloggedSinceMs);
   const fromMs = before?.at(-1)?.lastMs ?? source.cursorMs;
-  const isPaused = { ...timed, cursorMs: fromMs, pausedUntilMs: heldUntilMs(pauses) };
-  return link(row, source, cursorMs, [...(before ?? []), ...planDue(job, isPaused, nowMs, heldSinceMs)]);
+  const isPaused = { ...timed, cursorMs: fromMs, pausedUntilMs: pausedThroughMs(pauses) };
+  return link(row, source, cursorMs, [...(before ?? []), ...planDue(job, isPaused, nowMs, backloggedSinceMs)]);
 }
 
-function planDue(job: Job, source: FireSource, nowMs: number, heldSinceMs: number | null): readonly PlannedFire[] {
-  const plan = heldSinceMs === null ? null : planWhileFull(job, source, nowMs, heldSinceMs);
+function planDue(
+  job: Job,
+  source: FireSource,
+  nowMs: number,
+  backloggedSinceMs: number | null,
+): readonly PlannedFire[] {
+  const plan = backloggedSinceMs === null ? null : planBacklogged(job, source, nowMs, backloggedSinceMs);
   // Neither time in the backlog nor jitter counts as downtime.
-  const windowMs = CATCH_UP_WINDOW_MS + nowMs - (heldSinceMs ?? nowMs) + delayMs(job, source);
+  const windowMs = CATCH_UP_WINDOW_MS + nowMs - (backloggedSinceMs ?? nowMs) + delayMs(job, source);
   return plan ?? planFires({ ...source, nowMs, windowMs, max: RUNS_PER_PLAN, catchUp: job });
 }
 
@@ -82,24 +89,24 @@ function planDue(job: Job, source: FireSource, nowMs: number, heldSinceMs: numbe
  * scheduled time. All missed times share one link, so a job costs no more than one run however far the cluster is
  * behind. Returns null if none is missed yet.
  */
-function planWhileFull(
+function planBacklogged(
   { startWithinMs, catchUp }: Job,
   source: FireSource,
   nowMs: number,
-  heldSinceMs: number,
+  backloggedSinceMs: number,
 ): readonly PlannedFire[] | null {
   if (catchUp === 'all') return null;
   const request = { ...source, nowMs, max: RUNS_PER_PLAN, missedReason: 'no-target' } as const;
-  const heldForMs = nowMs - heldSinceMs;
+  const backloggedForMs = nowMs - backloggedSinceMs;
   if (startWithinMs !== null) {
     const catchUpWithin = { catchUp: 'none', catchUpWithinMs: null } as const;
-    return heldForMs < startWithinMs
+    return backloggedForMs < startWithinMs
       ? null
       : planFires({ ...request, windowMs: startWithinMs, catchUp: catchUpWithin });
   }
   const firstMs = nextDue(source);
   const secondMs = firstMs === null ? null : nextDue({ ...source, cursorMs: firstMs });
-  if (firstMs === null || secondMs === null || secondMs > nowMs || heldForMs < secondMs - firstMs) return null;
+  if (firstMs === null || secondMs === null || secondMs > nowMs || backloggedForMs < secondMs - firstMs) return null;
   return planFires({ ...request, windowMs: 0 });
 }
 
@@ -143,7 +150,7 @@ export function reopenChain(
 ): Opening {
   const origin = { ...at, anchorMs: row.anchorMs, before: isAtLevel(state, 10) ? row : undefined };
   const opening = openChain(schedules, job, origin);
-  return isSpent(job, statusRow(state, row.uid)) ? { ...opening, nextMs: null } : opening;
+  return hasReachedMaxRuns(job, statusRow(state, row.uid)) ? { ...opening, nextMs: null } : opening;
 }
 
 /**
@@ -186,15 +193,15 @@ function link(row: JobRow, source: FireSource, cursorMs: number, planned: readon
 }
 
 /** A scheduled job's parents must have ended on the same day. */
-function dayStart({ after }: Job, { context }: FireSource, nominalMs: number): Pick<FireItem, 'dayStartMs'> {
-  const dayStartMs = after === null ? null : dayStartOf(context, nominalMs);
+function dayStart({ after }: Job, { context }: FireSource, scheduledMs: number): Pick<FireItem, 'dayStartMs'> {
+  const dayStartMs = after === null ? null : dayStartOf(context, scheduledMs);
   return dayStartMs === null ? {} : { dayStartMs };
 }
 
 /** Resolves a time-of-day `must_succeed_by`, since `apply` cannot evaluate time zones. */
-function succeedBy(job: Job, { context }: FireSource, nominalMs: number): Pick<FireItem, 'succeedByMs'> {
+function succeedBy(job: Job, { context }: FireSource, scheduledMs: number): Pick<FireItem, 'succeedByMs'> {
   if (typeof job.mustSucceedBy !== 'string') return {};
-  const parsed = parseSchedule(lineOf(job.mustSucceedBy));
-  const byMs = parsed.type === 'schedule' ? nextInstant(parsed.schedule, context, nominalMs) : null;
+  const parsed = parseSchedule(dailyCronAt(job.mustSucceedBy));
+  const byMs = parsed.type === 'schedule' ? nextInstant(parsed.schedule, context, scheduledMs) : null;
   return byMs === null ? {} : { succeedByMs: byMs };
 }

@@ -20,18 +20,18 @@ export interface ClusterTimeOptions {
   readonly metrics: Metrics;
 }
 
-interface Heard {
+interface ClockSample {
   /** The peer's wall clock minus this server's monotonic clock; too low by the message's latency. */
   readonly offsetMs: number;
   readonly atMs: number;
 }
 
 /** Tolerated clock skew: far more than NTP error plus network latency. */
-export const AGREE_MS = 10_000;
+export const SKEW_MS_MAX = 10_000;
 /** A sample expires after ten heartbeats. */
-export const HEARD_MS = 10_000;
+export const SAMPLE_TTL_MS = 10_000;
 /** Warn after this long without a quorum of samples; a new leader normally has one within milliseconds. */
-const SILENCE_TOLD_MS = 3_000;
+const WARN_AFTER_MS = 3_000;
 const LINES_PER_MINUTE = 2;
 /** Time for a stalled leader to work through its queued heartbeats. */
 const BACKLOG_MS = 1_000;
@@ -40,10 +40,10 @@ export class ClusterTime {
   readonly #options: ClusterTimeOptions;
   #others: ReadonlySet<string>;
   readonly #log: Pick<Log, 'warn'>;
-  readonly #heard = new Map<string, Heard>();
+  readonly #samples = new Map<string, ClockSample>();
   #unknownSinceMs: number | null = null;
   /** Samples are ignored before this monotonic time. */
-  #heedsFromMs = Number.NEGATIVE_INFINITY;
+  #acceptFromMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: ClusterTimeOptions) {
     this.#options = options;
@@ -54,12 +54,12 @@ export class ClusterTime {
   /** Updates the set of voters. */
   follow(voters: readonly string[]): void {
     this.#others = new Set(voters.filter((voter) => voter !== this.#options.node));
-    for (const node of this.#heard.keys()) if (!this.#others.has(node)) this.#heard.delete(node);
+    for (const node of this.#samples.keys()) if (!this.#others.has(node)) this.#samples.delete(node);
   }
 
   /** Resets on a leadership change: a clock that was wrong in an earlier term must not count. */
   restart(): void {
-    this.#heard.clear();
+    this.#samples.clear();
     this.#unknownSinceMs = null;
     // Only the leader reports, so a former leader would otherwise keep its last value.
     this.#options.metrics.gauge('carillon_clock_ahead_seconds', 0);
@@ -67,19 +67,19 @@ export class ClusterTime {
 
   /** Discards samples after this leader has stalled: queued heartbeats carry outdated clocks. */
   stoodStill(): void {
-    this.#heard.clear();
-    this.#heedsFromMs = this.#options.clock.monotonic() + BACKLOG_MS;
+    this.#samples.clear();
+    this.#acceptFromMs = this.#options.clock.monotonic() + BACKLOG_MS;
   }
 
   heard(node: string, wallMs: number): void {
     const atMs = this.#options.clock.monotonic();
-    if (!this.#others.has(node) || !Number.isFinite(wallMs) || atMs < this.#heedsFromMs) return;
-    this.#heard.set(node, { offsetMs: wallMs - atMs, atMs });
+    if (!this.#others.has(node) || !Number.isFinite(wallMs) || atMs < this.#acceptFromMs) return;
+    this.#samples.set(node, { offsetMs: wallMs - atMs, atMs });
   }
 
   /** Whether a majority's clocks are known, including this server's. */
   get isKnown(): boolean {
-    return this.#areEnough(this.#offsetsMs());
+    return this.#hasQuorum(this.#offsetsMs());
   }
 
   /** Returns the wall time in ms, or minus infinity while it is unknown, so that logged time takes precedence. */
@@ -87,9 +87,9 @@ export class ClusterTime {
     const ownMs = this.#options.clock.now();
     if (this.#others.size === 0) return ownMs;
     const offsetsMs = this.#offsetsMs();
-    if (!this.#areEnough(offsetsMs)) return Number.NEGATIVE_INFINITY;
-    const agreedMs = this.#agreedMs(ownMs, offsetsMs);
-    return Math.abs(ownMs - agreedMs) <= AGREE_MS ? ownMs : agreedMs;
+    if (!this.#hasQuorum(offsetsMs)) return Number.NEGATIVE_INFINITY;
+    const agreedMs = this.#medianMs(ownMs, offsetsMs);
+    return Math.abs(ownMs - agreedMs) <= SKEW_MS_MAX ? ownMs : agreedMs;
   }
 
   /** Returns a command's timestamp. It never precedes logged time, so a leader that is behind waits. */
@@ -101,42 +101,42 @@ export class ClusterTime {
   report(): void {
     const { clock, metrics } = this.#options;
     const offsetsMs = this.#offsetsMs();
-    if (!this.#areEnough(offsetsMs)) return this.#reportUnknown();
+    if (!this.#hasQuorum(offsetsMs)) return this.#reportUnknown();
     this.#unknownSinceMs = null;
     const ownMs = clock.now();
-    const aheadMs = ownMs - this.#agreedMs(ownMs, offsetsMs);
-    const isOff = Math.abs(aheadMs) > AGREE_MS;
+    const aheadMs = ownMs - this.#medianMs(ownMs, offsetsMs);
+    const isOff = Math.abs(aheadMs) > SKEW_MS_MAX;
     metrics.gauge('carillon_clock_ahead_seconds', isOff ? aheadMs / 1_000 : 0);
     if (!isOff) return;
     const side = aheadMs > 0 ? 'ahead of' : 'behind';
     const seconds = Math.round(Math.abs(aheadMs) / 1_000);
-    const words = `the leader's clock is ${side} the majority's, so the majority's time is used: check NTP on this server`;
-    this.#log.warn(words, { seconds });
+    const message = `the leader's clock is ${side} the majority's, so the majority's time is used: check NTP on this server`;
+    this.#log.warn(message, { seconds });
   }
 
   #reportUnknown(): void {
     const nowMs = this.#options.clock.monotonic();
     this.#unknownSinceMs ??= nowMs;
-    if (nowMs - this.#unknownSinceMs < SILENCE_TOLD_MS) return;
+    if (nowMs - this.#unknownSinceMs < WARN_AFTER_MS) return;
     this.#log.warn('cluster time is paused: the leader lacks clock readings from a quorum, so no job becomes due');
   }
 
   /** Returns the lower median, erring on the early side because logged time cannot go back. */
-  #agreedMs(ownMs: number, othersMs: readonly number[]): number {
+  #medianMs(ownMs: number, othersMs: readonly number[]): number {
     const monotonicMs = this.#options.clock.monotonic();
     const offsetsMs = [...othersMs, ownMs - monotonicMs].sort((left, right) => left - right);
     return Math.round(monotonicMs + (offsetsMs[Math.floor((offsetsMs.length - 1) / 2)] as number));
   }
 
-  #areEnough(othersMs: readonly number[]): boolean {
+  #hasQuorum(othersMs: readonly number[]): boolean {
     return 2 * (othersMs.length + 1) > this.#others.size + 1;
   }
 
   /** Returns the other servers' recent offsets. This is a hot path: it is called dozens of times per run. */
   #offsetsMs(): readonly number[] {
-    const sinceMs = this.#options.clock.monotonic() - HEARD_MS;
+    const sinceMs = this.#options.clock.monotonic() - SAMPLE_TTL_MS;
     const offsetsMs: number[] = [];
-    for (const { offsetMs, atMs } of this.#heard.values()) if (atMs >= sinceMs) offsetsMs.push(offsetMs);
+    for (const { offsetMs, atMs } of this.#samples.values()) if (atMs >= sinceMs) offsetsMs.push(offsetMs);
     return offsetsMs;
   }
 }

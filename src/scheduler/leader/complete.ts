@@ -6,23 +6,31 @@ import { noSuch, unreachable } from '../../base/errors.ts';
 import { nearestName } from '../../base/nearest-name.ts';
 import type { Random } from '../../base/random.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
-import { needsText } from '../../jobs/options/executor-kinds.ts';
+import { describeRequirements } from '../../jobs/options/executor-kinds.ts';
 import { RUN_TARGETS_MAX } from '../../jobs/placement.ts';
 import type { JobOfRun } from '../../jobs/run.ts';
-import { termsFor } from '../../jobs/run-terms.ts';
+import { withEnqueueDefaults } from '../../jobs/run-terms.ts';
 import { isUnchanged } from '../state/apply-jobs.ts';
 import { jobRow } from '../state/applying.ts';
 import type { ClientCommand, JobPut, Target } from '../state/command.ts';
 import { isAtLevel } from '../state/feature-level.ts';
-import type { CompleteAnswer, Expecting, Intent, RequestKey, Result, WantedJob, WriteCall } from '../state/intent.ts';
+import type {
+  CompleteAnswer,
+  DesiredJob,
+  Intent,
+  RequestKey,
+  Result,
+  VersionCondition,
+  WriteCall,
+} from '../state/intent.ts';
 import { jobView } from '../state/reader.ts';
-import { ANSWER_KEPT_MS, repeatedAnswer } from '../state/requests.ts';
-import { isHeld, WHY_HELD } from '../state/restore-rows.ts';
+import { RESPONSE_RETENTION_MS, storedResponse } from '../state/requests.ts';
+import { isRestoring, RESTORING_MESSAGE } from '../state/restore-rows.ts';
 import { keys } from '../state/row-keys.ts';
 import type { JobRow, NameRow } from '../state/rows.ts';
 import type { State } from '../state/state.ts';
 import { closeChain, openChain, reopenChain, withRecentTime } from './chain.ts';
-import { placeOf } from './fill-place.ts';
+import { backfillPositionOf } from './fill-place.ts';
 import type { Roster } from './roster.ts';
 import type { Schedules } from './schedules.ts';
 
@@ -34,7 +42,7 @@ export type Completed =
 /** Maximum node names in an error message. */
 const NAMES_MAX = 10;
 
-export interface Completing {
+export interface CompletionContext {
   readonly state: State;
   readonly schedules: Schedules;
   readonly roster: Roster;
@@ -44,13 +52,20 @@ export interface Completing {
   readonly isSettled: boolean;
 }
 
-export function complete(completing: Completing, call: WriteCall): Completed {
+export function complete(completing: CompletionContext, call: WriteCall): Completed {
   const { request, intent } = call;
-  const repeated = repeatedAnswer(completing.state, request, completing.nowMs - ANSWER_KEPT_MS);
+  const repeated = storedResponse(completing.state, request, completing.nowMs - RESPONSE_RETENTION_MS);
   if (repeated !== undefined) return { type: 'result', result: repeated };
   // Any command would be refused during a restore; this one needs no further data.
-  if (isHeld(completing.state) && intent.type !== 'restore')
-    return command({ type: 'refuse', nowMs: completing.nowMs, request, name: '', uid: null, message: WHY_HELD });
+  if (isRestoring(completing.state) && intent.type !== 'restore')
+    return command({
+      type: 'refuse',
+      nowMs: completing.nowMs,
+      request,
+      name: '',
+      uid: null,
+      message: RESTORING_MESSAGE,
+    });
   switch (intent.type) {
     case 'put-job':
       return completePut(completing, request, intent);
@@ -60,7 +75,7 @@ export function complete(completing: Completing, call: WriteCall): Completed {
       const puts = intent.jobs.map((wanted) => {
         const runOnCreate = wanted.runOnCreate && !names.has(wanted.job.name);
         names.add(wanted.job.name);
-        return putOfList(completing, { ...wanted, runOnCreate });
+        return completeListItem(completing, { ...wanted, runOnCreate });
       });
       return command({ type: 'put-jobs', nowMs: completing.nowMs, request, puts });
     }
@@ -101,9 +116,9 @@ export function complete(completing: Completing, call: WriteCall): Completed {
 }
 
 function completePut(
-  completing: Completing,
+  completing: CompletionContext,
   request: RequestKey,
-  { job: short, runOnCreate, expectedIndex }: WantedJob,
+  { job: short, runOnCreate, expectedIndex }: DesiredJob,
 ): Completed {
   const { state, schedules, nowMs, roster, random } = completing;
   const job = fullJob(short);
@@ -120,7 +135,10 @@ function completePut(
   return command({ type: 'put-job', nowMs, request, ...put }, firstRun ?? []);
 }
 
-function putOfList(completing: Completing, { job: short, runOnCreate, expectedIndex }: WantedJob): JobPut {
+function completeListItem(
+  completing: CompletionContext,
+  { job: short, runOnCreate, expectedIndex }: DesiredJob,
+): JobPut {
   const { state, schedules, nowMs } = completing;
   const job = fullJob(short);
   const { row, opening: next } = openingOf(completing, job);
@@ -136,7 +154,7 @@ function putOfList(completing: Completing, { job: short, runOnCreate, expectedIn
 }
 
 /** Returns the opening for `job`, and the existing row of that name. */
-function openingOf({ state, schedules, nowMs }: Completing, job: Job) {
+function openingOf({ state, schedules, nowMs }: CompletionContext, job: Job) {
   const uid = state.get<NameRow>(keys.name(job.name))?.uid;
   const row = uid === undefined ? undefined : jobRow(state, uid);
   const { defaultZone } = state.meta.settings;
@@ -148,27 +166,27 @@ function openingOf({ state, schedules, nowMs }: Completing, job: Job) {
 }
 
 function completeToggle(
-  completing: Completing,
+  completing: CompletionContext,
   request: RequestKey,
   row: JobRow,
-  { disabled, expectedIndex }: { readonly disabled: boolean } & Expecting,
+  { disabled, expectedIndex }: { readonly disabled: boolean } & VersionCondition,
 ): Completed {
   const { state, schedules, nowMs } = completing;
-  const canSayWhich = isAtLevel(state, 2);
-  if (!canSayWhich && disabled === row.job.disabled)
+  const supportsExplicitValue = isAtLevel(state, 2);
+  if (!supportsExplicitValue && disabled === row.job.disabled)
     return { type: 'result', result: { type: 'job', job: jobView(state, row), isNew: false } };
   const closing = closeChain(schedules, state, row, nowMs, disabled);
   if (closing === undefined) return { type: 'later', isCatchingUp: true };
   const job = { ...row.job, disabled };
   const { defaultZone } = state.meta.settings;
   const opening = reopenChain(schedules, state, row, job, { nowMs, defaultZone });
-  const change = canSayWhich ? { disabled } : {};
+  const change = supportsExplicitValue ? { disabled } : {};
   const expected = expectedIndex === undefined ? {} : { expectedIndex };
   return command({ type: 'toggle-job', nowMs, request, name: job.name, ...change, ...expected, closing, opening });
 }
 
 function completeRun(
-  completing: Completing,
+  completing: CompletionContext,
   call: WriteCall,
   row: JobRow,
   { change, scheduledAtMs, isEvent, terms }: Extract<Intent, { type: 'run-job' }>,
@@ -179,7 +197,7 @@ function completeRun(
   const { name } = job;
   const given = { ...(change === undefined ? {} : { change }), ...(terms === undefined ? {} : { terms }) };
   // An event would not be resent, so its run always waits for a slot instead of being refused. So does a delayed run.
-  const { atMs = 0, delayMs = 0 } = scheduledAtMs === undefined ? termsFor(row.job, terms) : {};
+  const { atMs = 0, delayMs = 0 } = scheduledAtMs === undefined ? withEnqueueDefaults(row.job, terms) : {};
   if (isEvent === true || atMs > nowMs || delayMs > 0) {
     const run = { name, uid: row.uid, requestId, targets: [], ...(isEvent === true ? { isEvent } : {}), ...given };
     return command({ type: 'run-job', nowMs, request, ...run });
@@ -199,15 +217,15 @@ function completeRun(
   const isBackfill = scheduledAtMs !== undefined;
   // A backfill waits behind all other runs. A run also waits if older runs are waiting for the same units.
   const isBlackout = completing.schedules.isBlackout(row, nowMs);
-  const mayBegin =
+  const mayStart =
     placed.type === 'placed' &&
     !isBackfill &&
     !isBlackout &&
     roster.hasUnitsLeft(state.limits, job, nowMs, placed.targets.length);
-  const targets = mayBegin ? placed.targets : [];
+  const targets = mayStart ? placed.targets : [];
   // A run with overrides does not count as backfilling the time.
-  const makesUp = isBackfill && change === undefined && isAtLevel(state, 7);
-  const place = makesUp ? placeOf(completing.schedules, state, row, scheduledAtMs) : undefined;
+  const coversTime = isBackfill && change === undefined && isAtLevel(state, 7);
+  const place = coversTime ? backfillPositionOf(completing.schedules, state, row, scheduledAtMs) : undefined;
   const own = {
     ...given,
     ...(isBackfill ? { scheduledAtMs } : {}),
@@ -216,7 +234,12 @@ function completeRun(
   return command({ type: 'run-job', nowMs, request, name, uid: row.uid, requestId, targets, ...own }, targets);
 }
 
-function completeDrain(completing: Completing, request: RequestKey, name: string, isDrained: boolean): Completed {
+function completeDrain(
+  completing: CompletionContext,
+  request: RequestKey,
+  name: string,
+  isDrained: boolean,
+): Completed {
   const { roster, nowMs, isSettled } = completing;
   const found = roster.find(name);
   if (found !== undefined) return command({ type: 'drain-node', nowMs, request, node: found.node, isDrained });
@@ -229,8 +252,8 @@ function completeDrain(completing: Completing, request: RequestKey, name: string
 function noSuchNode(name: string, roster: Roster): string {
   const names = [...new Set(roster.rows.map((row) => row.name))].sort();
   const nearest = nearestName(name, names);
-  const meant = nearest === undefined ? '' : `; did you mean ${nearest}?`;
-  return `there is no node '${name}'${meant || `; there are: ${listed(names)}`}`;
+  const suggestion = nearest === undefined ? '' : `; did you mean ${nearest}?`;
+  return `there is no node '${name}'${suggestion || `; there are: ${listed(names)}`}`;
 }
 
 function listed(names: readonly string[]): string {
@@ -254,7 +277,7 @@ function whyNoTarget(job: JobOfRun, roster: Roster): string {
   const { tags, executor } = job;
   const { matching, incapable = 0 } = roster.lackFor(job);
   if (incapable > 0 && incapable === matching)
-    return `no node that matches has the executor '${executor}'${needsText(executor)}`;
+    return `no node that matches has the executor '${executor}'${describeRequirements(executor)}`;
   if (tags === null || Object.keys(tags).length === 0) return 'no node that takes work is alive: start an agent';
   const named = Object.entries(tags)
     .map(([tag, value]) => `${tag}=${value}`)
@@ -263,7 +286,7 @@ function whyNoTarget(job: JobOfRun, roster: Roster): string {
 }
 
 function withJob(
-  { state, nowMs }: Completing,
+  { state, nowMs }: CompletionContext,
   request: RequestKey,
   name: string,
   then: (row: JobRow) => Completed,

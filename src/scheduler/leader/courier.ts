@@ -7,49 +7,49 @@
 import type { AskOutcome } from '../../actors/actor.ts';
 import { CodedError } from '../../base/errors.ts';
 import type { Undelivered } from '../../messages/message.ts';
-import type { MessengerAnswer, MessengerMessage } from '../../messages/messenger-actor.ts';
-import type { Wish } from '../../messages/wishes.ts';
+import type { NotifierAnswer, NotifierMessage } from '../../messages/messenger-actor.ts';
+import type { NotificationSubscription } from '../../messages/wishes.ts';
 import { COMMAND_ITEMS_MAX } from '../state/command.ts';
 import type { StateEvent } from '../state/event.ts';
 import { isAtLevel } from '../state/feature-level.ts';
 import type { MessageRow } from '../state/message-rows.ts';
-import { isHeld } from '../state/restore-rows.ts';
+import { isRestoring } from '../state/restore-rows.ts';
 import { keys } from '../state/row-keys.ts';
 import type { State } from '../state/state.ts';
 import { isAppended } from './calls.ts';
 import type { Leader } from './leader.ts';
-import { messageFrom } from './message-from.ts';
+import { notificationFromRow } from './message-from.ts';
 import { SlowRuns } from './slow-runs.ts';
 
-export interface CourierOptions {
+export interface NotificationDispatcherOptions {
   readonly state: State;
   readonly leader: Pick<Leader, 'nowMs' | 'term' | 'picture' | 'propose' | 'after' | 'inTurn' | 'isBlackout'>;
   readonly askMessenger: (
-    message: MessengerMessage,
+    message: NotifierMessage,
     deadlineMs: number,
-    answered: (outcome: AskOutcome<MessengerAnswer>) => void,
+    answered: (outcome: AskOutcome<NotifierAnswer>) => void,
   ) => void;
 }
 
 /** Maximum deliveries in flight. It exceeds one channel's queue, so a slow channel cannot block others. */
-const UNDER_WAY_MAX = 2_000;
+const IN_FLIGHT_MAX = 2_000;
 /** The messenger finishes each attempt within a minute. */
 const SEND_MS = 90_000;
-const WISHES_MS = 5_000;
+const SUBSCRIPTIONS_TIMEOUT_MS = 5_000;
 /** Results are batched into one entry for this long. */
 const SETTLE_MS = 20;
 const REFUSED_MS = 1_000;
-const WISHES_MAX = 100;
+const SUBSCRIPTIONS_MAX = 100;
 /**
  * A new leader first collects the results of runs that ended without a leader, since they may have met their deadlines.
  */
-const HEARD_MS = 10_000;
+const RESULTS_GRACE_MS = 10_000;
 
-export class Courier {
-  readonly #options: CourierOptions;
-  readonly #underWay = new Set<string>();
+export class NotificationDispatcher {
+  readonly #options: NotificationDispatcherOptions;
+  readonly #inFlight = new Set<string>();
   /** Delivery results for the next entry, by key. */
-  readonly #news = new Map<string, readonly Undelivered[] | null>();
+  readonly #results = new Map<string, readonly Undelivered[] | null>();
   /** Keys with a proposed result. Their rows remain until it is applied. */
   readonly #settled = new Set<string>();
   /** Runs whose `started` notification is in flight, with the keys held back so that no end overtakes it. */
@@ -61,18 +61,18 @@ export class Courier {
   /** Results per entry; reduced after an entry was too large. */
   #settledMax = COMMAND_ITEMS_MAX;
   #slowRuns = new SlowRuns();
-  #hasHeard = false;
+  #isGraceOver = false;
   /** Suspended while a restore finishes. The leader resets afterwards and would send everything again. */
-  #isHeld = false;
+  #isSuspended = false;
 
-  constructor(options: CourierOptions) {
+  constructor(options: NotificationDispatcherOptions) {
     this.#options = options;
   }
 
   /** Resets on a leadership change. */
   restart(): void {
-    this.#underWay.clear();
-    this.#news.clear();
+    this.#inFlight.clear();
+    this.#results.clear();
     this.#settled.clear();
     this.#starting.clear();
     this.#isReading = false;
@@ -80,38 +80,38 @@ export class Courier {
     this.#isBehind = false;
     this.#settledMax = COMMAND_ITEMS_MAX;
     this.#slowRuns = new SlowRuns();
-    this.#hasHeard = false;
-    this.#isHeld = isHeld(this.#options.state);
-    this.#options.leader.after(HEARD_MS, () => {
-      this.#hasHeard = true;
+    this.#isGraceOver = false;
+    this.#isSuspended = isRestoring(this.#options.state);
+    this.#options.leader.after(RESULTS_GRACE_MS, () => {
+      this.#isGraceOver = true;
     });
   }
 
   hear(event: StateEvent): void {
-    if (event.type === 'restore-complete') this.#isHeld = true;
-    else if (event.type === 'message-due' && !this.#isHeld) this.#send(event.key);
+    if (event.type === 'restore-complete') this.#isSuspended = true;
+    else if (event.type === 'message-due' && !this.#isSuspended) this.#send(event.key);
     // A new cluster reaches the level that supports subscriptions as soon as its servers have sessions.
-    else if (event.type === 'level-raised') this.#askWishes();
+    else if (event.type === 'level-raised') this.#syncSubscriptions();
   }
 
   /** Called after each sweep. */
   look(): void {
     const { state, leader } = this.#options;
-    this.#askWishes();
+    this.#syncSubscriptions();
     if (!isAtLevel(state, 7)) return;
     for (const key of this.#settled) if (!state.has(key)) this.#settled.delete(key);
     this.#readDue();
-    if (this.#hasHeard) this.#readChecks('check/', keys.endOf('check', leader.nowMs));
+    if (this.#isGraceOver) this.#readChecks('check/', keys.endOf('check', leader.nowMs));
     const slow = this.#slowRuns.find(state, leader.picture, leader.nowMs).slice(0, COMMAND_ITEMS_MAX);
     if (slow.length > 0) leader.propose({ type: 'check-times', nowMs: leader.nowMs, checks: [], slow });
   }
 
-  #askWishes(): void {
+  #syncSubscriptions(): void {
     const { state, leader, askMessenger } = this.#options;
     if (!isAtLevel(state, 7)) return;
-    askMessenger({ type: 'wishes' }, WISHES_MS, (outcome) => {
+    askMessenger({ type: 'wishes' }, SUBSCRIPTIONS_TIMEOUT_MS, (outcome) => {
       if (outcome.type !== 'answer' || outcome.answer.type !== 'wishes') return;
-      const wishes = fewWishes(outcome.answer.wishes);
+      const wishes = compactSubscriptions(outcome.answer.wishes);
       if (JSON.stringify(wishes) === JSON.stringify(state.meta.wishes ?? [])) return;
       leader.propose({ type: 'note-wishes', nowMs: leader.nowMs, wishes });
     });
@@ -164,8 +164,8 @@ export class Courier {
   }
 
   #send(key: string): void {
-    if (this.#underWay.has(key) || this.#news.has(key) || this.#settled.has(key)) return;
-    if (this.#underWay.size >= UNDER_WAY_MAX) {
+    if (this.#inFlight.has(key) || this.#results.has(key) || this.#settled.has(key)) return;
+    if (this.#inFlight.size >= IN_FLIGHT_MAX) {
       this.#isBehind = true;
       return;
     }
@@ -175,14 +175,14 @@ export class Courier {
     const { run, isStart } = subjectOf(row);
     if (this.#starting.has(run)) return void this.#starting.get(run)?.add(key);
     if (isStart) this.#starting.set(run, new Set());
-    this.#underWay.add(key);
-    askMessenger(messageFrom(state, row, leader), SEND_MS, (outcome) => {
-      this.#underWay.delete(key);
+    this.#inFlight.add(key);
+    askMessenger(notificationFromRow(state, row, leader), SEND_MS, (outcome) => {
+      this.#inFlight.delete(key);
       const isAnswered = outcome.type === 'answer' && outcome.answer.type === 'sent';
-      this.#news.set(key, isAnswered ? outcome.answer.undelivered : null);
+      this.#results.set(key, isAnswered ? outcome.answer.undelivered : null);
       this.#settleSoon(SETTLE_MS);
       if (isStart) this.#sendAfter(run);
-      if (this.#isBehind && this.#underWay.size < UNDER_WAY_MAX / 2) this.#readDue();
+      if (this.#isBehind && this.#inFlight.size < IN_FLIGHT_MAX / 2) this.#readDue();
     });
   }
 
@@ -201,26 +201,26 @@ export class Courier {
   #settle(): void {
     const { leader } = this.#options;
     this.#isSettling = false;
-    const news = [...this.#news].slice(0, this.#settledMax);
-    if (news.length === 0) return;
-    for (const [key] of news) {
-      this.#news.delete(key);
+    const batch = [...this.#results].slice(0, this.#settledMax);
+    if (batch.length === 0) return;
+    for (const [key] of batch) {
+      this.#results.delete(key);
       this.#settled.add(key);
     }
-    const settled = news.map(([key, undelivered]) => ({ key, undelivered }));
+    const settled = batch.map(([key, undelivered]) => ({ key, undelivered }));
     leader.propose({ type: 'settle-messages', nowMs: leader.nowMs, settled }, (outcome) => {
       const isTooLarge =
         outcome.type === 'answer' && outcome.answer.type === 'refused' && outcome.answer.code === 'too-large';
-      this.#settledMax = isTooLarge ? Math.ceil(news.length / 2) : Math.min(COMMAND_ITEMS_MAX, 2 * this.#settledMax);
+      this.#settledMax = isTooLarge ? Math.ceil(batch.length / 2) : Math.min(COMMAND_ITEMS_MAX, 2 * this.#settledMax);
       if (isAppended(outcome)) return;
-      for (const [key, undelivered] of news) {
+      for (const [key, undelivered] of batch) {
         this.#settled.delete(key);
         // Drop an oversized result: it becomes unknown, and all channels receive the notification again.
-        this.#news.set(key, isTooLarge && news.length === 1 ? null : undelivered);
+        this.#results.set(key, isTooLarge && batch.length === 1 ? null : undelivered);
       }
       this.#settleSoon(isTooLarge ? SETTLE_MS : REFUSED_MS);
     });
-    if (this.#news.size > 0) this.#settleSoon(SETTLE_MS);
+    if (this.#results.size > 0) this.#settleSoon(SETTLE_MS);
   }
 }
 
@@ -233,12 +233,14 @@ function subjectOf({ about }: MessageRow): { readonly run: string; readonly isSt
  * Keeps the subscriptions small enough for the meta row: too many are merged into one per audience, covering all jobs.
  * The messenger still applies the exact rules.
  */
-function fewWishes(wishes: readonly Wish[]): readonly Wish[] {
-  if (wishes.length <= WISHES_MAX) return wishes;
-  return READERS.map((readers) => {
-    const joined = wishes.filter((wish) => wish.readers === readers).flatMap(({ happenings }) => happenings);
+function compactSubscriptions(wishes: readonly NotificationSubscription[]): readonly NotificationSubscription[] {
+  if (wishes.length <= SUBSCRIPTIONS_MAX) return wishes;
+  return AUDIENCES.map((readers) => {
+    const joined = wishes
+      .filter((subscription) => subscription.readers === readers)
+      .flatMap(({ happenings }) => happenings);
     return { happenings: [...new Set(joined)], labels: {}, readers };
   });
 }
 
-const READERS = ['people', 'programs'] as const;
+const AUDIENCES = ['people', 'programs'] as const;

@@ -1,7 +1,7 @@
 /** Locates a backfilled time in its job's fire history, so that `apply` can split it out (`made-up.ts`). */
 import { countInstants, nextInstant, previousInstant } from '../../jobs/next.ts';
 import { statusRow } from '../state/applying.ts';
-import type { FillPlace } from '../state/command.ts';
+import type { BackfillPosition } from '../state/command.ts';
 import { keys } from '../state/row-keys.ts';
 import type { FireRow, JobRow } from '../state/rows.ts';
 import type { State } from '../state/state.ts';
@@ -11,25 +11,30 @@ import type { Schedules } from './schedules.ts';
 const ROWS_MAX = 1_000;
 
 /** Returns undefined if the time is not in the history or its fire is still open. */
-export function placeOf(schedules: Schedules, state: State, row: JobRow, nominalMs: number): FillPlace | undefined {
-  const fire = fireAt(state, row.uid, nominalMs);
-  if (fire === undefined || fire.outcome === 'open' || fire.lastMs < nominalMs) return undefined;
+export function backfillPositionOf(
+  schedules: Schedules,
+  state: State,
+  row: JobRow,
+  scheduledMs: number,
+): BackfillPosition | undefined {
+  const fire = fireAt(state, row.uid, scheduledMs);
+  if (fire === undefined || fire.outcome === 'open' || fire.lastMs < scheduledMs) return undefined;
   const { firstMs, lastMs, count } = fire;
-  if (count === 1) return firstMs === nominalMs ? { firstMs, count, before: null, after: null } : undefined;
+  if (count === 1) return firstMs === scheduledMs ? { firstMs, count, before: null, after: null } : undefined;
   // Triggers follow no schedule, so only a range's first and last times are known.
   if (fire.isTrigger === true) {
     // Triggers of one millisecond cannot be split, because both parts would have the same key.
     if (firstMs === lastMs) return undefined;
-    const before = { lastMs: count === 2 ? firstMs : nominalMs - 1, count: count - 1 };
-    return nominalMs === lastMs ? { firstMs, count, before, after: null } : undefined;
+    const before = { lastMs: count === 2 ? firstMs : scheduledMs - 1, count: count - 1 };
+    return scheduledMs === lastMs ? { firstMs, count, before, after: null } : undefined;
   }
   const { schedule, context } = schedules.timesOf(state, row, fire.generation);
-  if (previousInstant(schedule, context, nominalMs) !== nominalMs) return undefined;
-  const before = countInstants(schedule, context, firstMs - 1, nominalMs - 1);
+  if (previousInstant(schedule, context, scheduledMs) !== scheduledMs) return undefined;
+  const before = countInstants(schedule, context, firstMs - 1, scheduledMs - 1);
   const afterCount = count - before.count - 1;
-  const afterMs = nextInstant(schedule, context, nominalMs);
+  const afterMs = nextInstant(schedule, context, scheduledMs);
   // Time zone data may have changed since the range was written.
-  if (afterCount < 0 || (afterCount === 0) !== (nominalMs === lastMs)) return undefined;
+  if (afterCount < 0 || (afterCount === 0) !== (scheduledMs === lastMs)) return undefined;
   return {
     firstMs,
     count,
@@ -38,13 +43,13 @@ export function placeOf(schedules: Schedules, state: State, row: JobRow, nominal
   };
 }
 
-function fireAt(state: State, uid: string, nominalMs: number): FireRow | undefined {
-  const own = state.get<FireRow>(keys.fire(uid, nominalMs));
+function fireAt(state: State, uid: string, scheduledMs: number): FireRow | undefined {
+  const own = state.get<FireRow>(keys.fire(uid, scheduledMs));
   if (own !== undefined) return own;
   let key = statusRow(state, uid).fireHead;
-  for (let looks = 0; key !== null && looks < ROWS_MAX; looks += 1) {
+  for (let examined = 0; key !== null && examined < ROWS_MAX; examined += 1) {
     const fire: FireRow | undefined = state.get<FireRow>(keys.fire(uid, key));
-    if (fire === undefined || fire.firstMs <= nominalMs) return fire;
+    if (fire === undefined || fire.firstMs <= scheduledMs) return fire;
     key = fire.older;
   }
   return undefined;

@@ -4,25 +4,25 @@
  */
 import type { Random } from '../../base/random.ts';
 import { nextDue } from '../../jobs/catch-up.ts';
-import { isOneAtATime } from '../../jobs/job.ts';
-import { heldUntilMs, isOver, pausesOf } from '../../jobs/pause.ts';
+import { forbidsOverlap } from '../../jobs/job.ts';
+import { hasPauseEnded, pausedThroughMs, pausesOf } from '../../jobs/pause.ts';
 import { jobRow, statusRow } from '../state/applying.ts';
 import { COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX, type FireItem, type Target } from '../state/command.ts';
 import { quarantineOf } from '../state/quarantine.ts';
 import { keys } from '../state/row-keys.ts';
 import type { FireRow, JobRow } from '../state/rows.ts';
-import { isScarce } from '../state/spare-room.ts';
+import { isDiskScarce } from '../state/spare-room.ts';
 import type { State } from '../state/state.ts';
 import { delayMs, dueItems, undecided } from './chain.ts';
-import { HeldBack } from './held-back.ts';
-import type { Picture } from './picture.ts';
-import { lackFor, type Placed } from './roster.ts';
+import { Backlog } from './held-back.ts';
+import type { LeaderCache } from './picture.ts';
+import { nodeShortageField, type Placed } from './roster.ts';
 import type { Schedules } from './schedules.ts';
 
 export interface FiringOptions {
   readonly state: State;
   readonly schedules: Schedules;
-  readonly picture: Picture;
+  readonly picture: LeaderCache;
   readonly random: Random;
   /** Whether this leader has had time to learn which nodes are alive. No backlogged time is missed before then. */
   readonly isSettled: () => boolean;
@@ -40,7 +40,7 @@ const PAUSED_EVERY_MS = 60_000;
 /** Recheck delay for a job that is due by its row but not by this server's schedule rules. */
 const NOTHING_DUE_MS = 1_000;
 
-interface Look {
+interface FirePass {
   readonly nowMs: number;
   /** Timestamp for reservations. */
   readonly monotonicMs: number;
@@ -50,7 +50,7 @@ interface Look {
 
 export class Firing {
   readonly #options: FiringOptions;
-  readonly #heldBack = new HeldBack();
+  readonly #backlog = new Backlog();
 
   constructor(options: FiringOptions) {
     this.#options = options;
@@ -58,22 +58,22 @@ export class Firing {
 
   /** Resets on a leadership change. */
   restart(): void {
-    this.#heldBack.clear();
+    this.#backlog.clear();
   }
 
   /** Drops a deleted job. */
   forget(uid: string): void {
-    this.#heldBack.remove(uid);
+    this.#backlog.remove(uid);
   }
 
   /** Whether any due or backlogged job could use a free slot. */
   wantsSlots(nowMs: number): boolean {
-    return this.#heldBack.size > 0 || this.#dueMs <= nowMs;
+    return this.#backlog.size > 0 || this.#dueMs <= nowMs;
   }
 
   /** When `fire` is next needed, even if no slot frees up. */
   get nextMs(): number {
-    return Math.min(this.#dueMs, this.#heldBack.nextMs);
+    return Math.min(this.#dueMs, this.#backlog.nextMs);
   }
 
   get #dueMs(): number {
@@ -88,56 +88,56 @@ export class Firing {
     const commands = new Commands();
     const fire = (uid: string, mayHoldBack: boolean) => {
       const links = this.#linksOf(uid, { nowMs, monotonicMs, mayHoldBack });
-      if (links.length > 0) commands.add(uid, links, openRunsInTheWay(state, uid));
+      if (links.length > 0) commands.add(uid, links, overlapCheckCost(state, uid));
     };
-    let looksLeft = Math.min(COMMAND_ITEMS_MAX, roster.placementsPerTurn);
-    if (this.#heldBack.size > 0 && roster.freeSlots > 0) {
+    let budget = Math.min(COMMAND_ITEMS_MAX, roster.placementsPerTurn);
+    if (this.#backlog.size > 0 && roster.freeSlots > 0) {
       // A backlog for full nodes must not starve due jobs that have free nodes.
-      const leftForDue = this.#dueMs <= nowMs ? Math.floor(looksLeft / 2) : 0;
-      for (const { uid } of this.#heldBack.inTurn()) {
-        if (looksLeft <= leftForDue) break;
-        looksLeft -= 1;
+      const leftForDue = this.#dueMs <= nowMs ? Math.floor(budget / 2) : 0;
+      for (const { uid } of this.#backlog.inTurn()) {
+        if (budget <= leftForDue) break;
+        budget -= 1;
         fire(uid, true);
       }
     }
-    const looked = paused.take(nowMs, looksLeft);
-    for (const uid of [...looked, ...due.take(nowMs, looksLeft - looked.length)]) fire(uid, true);
-    let { oldest } = this.#heldBack;
-    while (oldest !== undefined && this.#heldBack.mayLineUp(nowMs)) {
+    const deferred = paused.take(nowMs, budget);
+    for (const uid of [...deferred, ...due.take(nowMs, budget - deferred.length)]) fire(uid, true);
+    let { oldest } = this.#backlog;
+    while (oldest !== undefined && this.#backlog.mayLineUp(nowMs)) {
       fire(oldest.uid, false);
-      oldest = this.#heldBack.oldest;
+      oldest = this.#backlog.oldest;
     }
     return commands.packed();
   }
 
-  #linksOf(uid: string, look: Look): readonly FireItem[] {
+  #linksOf(uid: string, pass: FirePass): readonly FireItem[] {
     const { state, schedules, picture, random } = this.#options;
     const { due, roster, reservations } = picture;
-    const { nowMs, mayHoldBack } = look;
+    const { nowMs, mayHoldBack } = pass;
     const row = jobRow(state, uid);
-    const sinceMs = this.#heldBack.sinceMs(uid);
+    const sinceMs = this.#backlog.sinceMs(uid);
     // A disabled job's times are recorded as one range when it is enabled again.
     if (row === undefined || row.job.disabled || reservations.has(uid) || quarantineOf(state, uid) !== null) {
-      this.#heldBack.remove(uid);
+      this.#backlog.remove(uid);
       return [];
     }
     // A backlogged job is decided now, because only the backlog knows how long it has waited.
     const decidedMs = sinceMs === null ? this.#decidedMs(row, nowMs) : nowMs;
     if (decidedMs > nowMs) {
-      this.#heldBack.remove(uid);
+      this.#backlog.remove(uid);
       picture.paused.set(uid, decidedMs);
       return [];
     }
     const placed = roster.place(row.job, state.meta.settings.defaultTargets, random);
     if (placed.type === 'no-slot' && mayHoldBack && this.#needsSlot(row, nowMs)) {
-      const skipped = this.#leftByPause(row, nowMs);
-      if (skipped.length > 0) return this.#placeLinks(row, skipped, placed, look);
-      this.#heldBack.add(uid, row.job, nowMs);
+      const skipped = this.#unrecordedSkips(row, nowMs);
+      if (skipped.length > 0) return this.#placeLinks(row, skipped, placed, pass);
+      this.#backlog.add(uid, row.job, nowMs);
       return [];
     }
-    this.#heldBack.remove(uid);
+    this.#backlog.remove(uid);
     const planned = dueItems(schedules, state, row, nowMs, this.#options.isSettled() ? sinceMs : null);
-    if (planned.length > 0) return this.#placeLinks(row, planned, placed, look);
+    if (planned.length > 0) return this.#placeLinks(row, planned, placed, pass);
     const status = statusRow(state, uid);
     const { nextMs } = status;
     // A server with other time zone data stored the next time. Use this server's, with a minimum delay to avoid
@@ -159,18 +159,18 @@ export class Firing {
       const dueMs = nextMs + delayMs(job, undecided(schedules, row, status));
       if (dueMs > nowMs) return dueMs;
     }
-    const pauses = pausesOf(job, paused, state.pauses).filter((pause) => !isOver(pause, nowMs));
+    const pauses = pausesOf(job, paused, state.pauses).filter((pause) => !hasPauseEnded(pause, nowMs));
     if (pauses.length === 0 || fireHead === null || nextMs === null) return nowMs;
     const newest = state.get<FireRow>(keys.fire(uid, fireHead));
-    const isSaid = newest?.reason === 'paused' && pauses.some(({ sinceMs }) => sinceMs <= newest.lastMs);
-    return isSaid ? Math.min(heldUntilMs(pauses) + 1, nextMs + PAUSED_EVERY_MS) : nowMs;
+    const isRecorded = newest?.reason === 'paused' && pauses.some(({ sinceMs }) => sinceMs <= newest.lastMs);
+    return isRecorded ? Math.min(pausedThroughMs(pauses) + 1, nextMs + PAUSED_EVERY_MS) : nowMs;
   }
 
   /** Returns the unrecorded skips of an ended pause. They must be written before another pause replaces it. */
-  #leftByPause(row: JobRow, nowMs: number): readonly FireItem[] {
+  #unrecordedSkips(row: JobRow, nowMs: number): readonly FireItem[] {
     const { state, schedules } = this.#options;
     const { paused, nextMs } = statusRow(state, row.uid);
-    if (nextMs === null || heldUntilMs(pausesOf(row.job, paused, state.pauses)) < nextMs) return [];
+    if (nextMs === null || pausedThroughMs(pausesOf(row.job, paused, state.pauses)) < nextMs) return [];
     const planned = dueItems(schedules, state, row, nowMs);
     const rest = planned.findIndex(({ plan }) => plan !== 'skipped');
     return rest === -1 ? planned : planned.slice(0, rest);
@@ -180,8 +180,8 @@ export class Firing {
   #needsSlot({ job, uid }: JobRow, nowMs: number): boolean {
     const { state } = this.#options;
     const { openRuns, paused } = statusRow(state, uid);
-    const isInTheWay = openRuns > 0 && isOneAtATime(job);
-    return !isInTheWay && !isScarce(state) && heldUntilMs(pausesOf(job, paused, state.pauses)) < nowMs;
+    const overlaps = openRuns > 0 && forbidsOverlap(job);
+    return !overlaps && !isDiskScarce(state) && pausedThroughMs(pausesOf(job, paused, state.pauses)) < nowMs;
   }
 
   /** Adds targets to as many of a job's links as fit one command. */
@@ -189,7 +189,7 @@ export class Firing {
     row: JobRow,
     planned: readonly FireItem[],
     first: Placed,
-    { monotonicMs, nowMs }: Look,
+    { monotonicMs, nowMs }: FirePass,
   ): readonly FireItem[] {
     const { state, schedules, picture, random } = this.#options;
     const { uid, job } = row;
@@ -203,16 +203,16 @@ export class Firing {
       const placed: Placed | null = item.plan === 'run' ? (next ?? roster.place(job, defaultTargets, random)) : null;
       if (placed !== null) next = null;
       // The first run may wait for a slot; the others become due again after this command is applied.
-      if (placed?.type === 'no-slot' && !isOneAtATime(job) && links.some(({ plan }) => plan === 'run')) break;
+      if (placed?.type === 'no-slot' && !forbidsOverlap(job) && links.some(({ plan }) => plan === 'run')) break;
       // The run waits if older runs are waiting for the same units.
-      const mayBegin =
+      const mayStart =
         placed?.type === 'placed' &&
         !isBlackout &&
         roster.hasUnitsLeft(state.limits, job, nowMs, placed.targets.length);
-      const chosen = mayBegin ? placed.targets : [];
+      const chosen = mayStart ? placed.targets : [];
       if (links.length > 0 && targets.length + chosen.length > COMMAND_TARGETS_MAX) break;
-      const hasNoPlace = placed !== null && placed.type !== 'placed';
-      links.push({ ...item, targets: chosen, ...(hasNoPlace ? lackFor(state, roster, job) : {}) });
+      const isUnplaced = placed !== null && placed.type !== 'placed';
+      links.push({ ...item, targets: chosen, ...(isUnplaced ? nodeShortageField(state, roster, job) : {}) });
       targets = [...targets, ...chosen];
       // Reserve immediately, so that the next link cannot use the same slots.
       reservations.hold(uid, targets, monotonicMs);
@@ -222,9 +222,9 @@ export class Firing {
 }
 
 /** Returns the number of active runs that `apply` will examine for overlap. */
-function openRunsInTheWay(state: State, uid: string): number {
+function overlapCheckCost(state: State, uid: string): number {
   const job = jobRow(state, uid)?.job;
-  return job !== undefined && isOneAtATime(job) ? statusRow(state, uid).openRuns : 0;
+  return job !== undefined && forbidsOverlap(job) ? statusRow(state, uid).openRuns : 0;
 }
 
 /** Packs links into as few commands as possible. */

@@ -6,97 +6,97 @@
  */
 import type { Job } from '../../jobs/job.ts';
 
-const LINE_UP_EVERY_MS = 500;
-const LINED_UP_MAX = 50;
+const ADMIT_EVERY_MS = 500;
+const ADMITTED_MAX = 50;
 
-export interface Held {
+export interface BackloggedJob {
   readonly uid: string;
   readonly sinceMs: number;
 }
 
-export class HeldBack {
+export class Backlog {
   /** By node selector: job uids with the time at which they were added. */
-  readonly #lines = new Map<string, Map<string, number>>();
-  readonly #wishes = new Map<string, string>();
+  readonly #queues = new Map<string, Map<string, number>>();
+  readonly #selectors = new Map<string, string>();
   /** Selectors already found full by recent passes that ended before reaching the others. */
-  readonly #passed = new Set<string>();
-  #linedUp = 0;
-  #lineUpFromMs = 0;
+  readonly #skipped = new Set<string>();
+  #admitted = 0;
+  #admitFromMs = 0;
 
   get size(): number {
-    return this.#wishes.size;
+    return this.#selectors.size;
   }
 
   /** A job already in the backlog keeps its position. */
   add(uid: string, { tags, targets, executor }: Pick<Job, 'tags' | 'targets' | 'executor'>, nowMs: number): void {
-    const wish = JSON.stringify([tags, targets, executor]);
-    if (this.#wishes.get(uid) === wish) return;
+    const selector = JSON.stringify([tags, targets, executor]);
+    if (this.#selectors.get(uid) === selector) return;
     this.remove(uid);
-    this.#wishes.set(uid, wish);
-    const line = this.#lines.get(wish) ?? new Map<string, number>();
-    this.#lines.set(wish, line.set(uid, nowMs));
+    this.#selectors.set(uid, selector);
+    const queue = this.#queues.get(selector) ?? new Map<string, number>();
+    this.#queues.set(selector, queue.set(uid, nowMs));
   }
 
   remove(uid: string): void {
-    const wish = this.#wishes.get(uid);
-    if (wish === undefined) return;
-    const line = this.#lines.get(wish);
-    line?.delete(uid);
-    if (line?.size === 0) this.#lines.delete(wish);
-    this.#wishes.delete(uid);
+    const selector = this.#selectors.get(uid);
+    if (selector === undefined) return;
+    const queue = this.#queues.get(selector);
+    queue?.delete(uid);
+    if (queue?.size === 0) this.#queues.delete(selector);
+    this.#selectors.delete(uid);
   }
 
   clear(): void {
-    this.#lines.clear();
-    this.#wishes.clear();
-    this.#passed.clear();
-    this.#lineUpFromMs = 0;
+    this.#queues.clear();
+    this.#selectors.clear();
+    this.#skipped.clear();
+    this.#admitFromMs = 0;
   }
 
   /** Returns null if the job is not in the backlog. */
   sinceMs(uid: string): number | null {
-    return this.#lines.get(this.#wishes.get(uid) ?? '')?.get(uid) ?? null;
+    return this.#queues.get(this.#selectors.get(uid) ?? '')?.get(uid) ?? null;
   }
 
   /**
    * Yields jobs oldest first. A job that the caller leaves in the backlog found no slot, so the rest of its queue is
    * skipped. If the caller stops early, the next pass continues with the remaining queues.
    */
-  *inTurn(): Iterable<Held> {
-    const open = new Set([...this.#lines.keys()].filter((wish) => !this.#passed.has(wish)));
-    for (let held = this.#oldest(open); held !== undefined; held = this.#oldest(open)) {
-      yield held;
-      const wish = this.#wishes.get(held.uid);
-      if (wish === undefined) continue;
-      open.delete(wish);
-      this.#passed.add(wish);
+  *inTurn(): Iterable<BackloggedJob> {
+    const open = new Set([...this.#queues.keys()].filter((selector) => !this.#skipped.has(selector)));
+    for (let entry = this.#oldest(open); entry !== undefined; entry = this.#oldest(open)) {
+      yield entry;
+      const selector = this.#selectors.get(entry.uid);
+      if (selector === undefined) continue;
+      open.delete(selector);
+      this.#skipped.add(selector);
     }
-    this.#passed.clear();
+    this.#skipped.clear();
   }
 
   /** Rate limit for giving backlogged jobs a wait row. Each call consumes one permit. */
   mayLineUp(nowMs: number): boolean {
-    if (nowMs >= this.#lineUpFromMs) {
-      this.#lineUpFromMs = nowMs + LINE_UP_EVERY_MS;
-      this.#linedUp = 0;
+    if (nowMs >= this.#admitFromMs) {
+      this.#admitFromMs = nowMs + ADMIT_EVERY_MS;
+      this.#admitted = 0;
     }
-    this.#linedUp += 1;
-    return this.#linedUp <= LINED_UP_MAX;
+    this.#admitted += 1;
+    return this.#admitted <= ADMITTED_MAX;
   }
 
   /** When the next job may get a wait row; infinite if the backlog is empty. */
   get nextMs(): number {
-    return this.size === 0 ? Number.POSITIVE_INFINITY : this.#lineUpFromMs;
+    return this.size === 0 ? Number.POSITIVE_INFINITY : this.#admitFromMs;
   }
 
-  get oldest(): Held | undefined {
-    return this.#oldest(this.#lines.keys());
+  get oldest(): BackloggedJob | undefined {
+    return this.#oldest(this.#queues.keys());
   }
 
-  #oldest(wishes: Iterable<string>): Held | undefined {
-    let oldest: Held | undefined;
-    for (const wish of wishes) {
-      const [first] = this.#lines.get(wish) ?? [];
+  #oldest(selectors: Iterable<string>): BackloggedJob | undefined {
+    let oldest: BackloggedJob | undefined;
+    for (const selector of selectors) {
+      const [first] = this.#queues.get(selector) ?? [];
       if (first !== undefined && (oldest === undefined || first[1] < oldest.sinceMs)) {
         oldest = { uid: first[0], sinceMs: first[1] };
       }

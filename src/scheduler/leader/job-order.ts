@@ -6,7 +6,7 @@ import type { WaitRow } from '../state/rows.ts';
 
 const STEP_MS = 60_000;
 
-export class JobOrder {
+export class PriorityOrder {
   /** Sorted by rank. */
   readonly #waits: WaitRow[];
 
@@ -20,19 +20,19 @@ export class JobOrder {
 
   /** Inserts after runs of equal rank. */
   add(wait: WaitRow): void {
-    this.#waits.splice(this.#placeOf(rankOf(wait) + 1), 0, wait);
+    this.#waits.splice(this.#lowerBound(rankOf(wait) + 1), 0, wait);
   }
 
   remove(wait: WaitRow): void {
-    for (let place = this.#placeOf(rankOf(wait)); place < this.#waits.length; place += 1) {
-      if (this.#waits[place]?.run !== wait.run) continue;
-      this.#waits.splice(place, 1);
+    for (let index = this.#lowerBound(rankOf(wait)); index < this.#waits.length; index += 1) {
+      if (this.#waits[index]?.run !== wait.run) continue;
+      this.#waits.splice(index, 1);
       return;
     }
   }
 
   /** Returns the index of the first run with this rank or a later one. */
-  #placeOf(rank: number): number {
+  #lowerBound(rank: number): number {
     let low = 0;
     let high = this.#waits.length;
     while (low < high) {

@@ -6,9 +6,9 @@ import { CodedError } from '../../base/errors.ts';
 import { COMMAND_ITEMS_MAX } from '../state/command.ts';
 import type { StateEvent } from '../state/event.ts';
 import { keys } from '../state/row-keys.ts';
-import { isScarce } from '../state/spare-room.ts';
+import { isDiskScarce } from '../state/spare-room.ts';
 import type { State } from '../state/state.ts';
-import { Alarms } from './alarms.ts';
+import { DeadlineQueue } from './alarms.ts';
 import { isAppended } from './calls.ts';
 import type { Leader } from './leader.ts';
 
@@ -18,11 +18,11 @@ const PAGE_ROWS = 1_000;
 const WAITING_SHARE = 0.5;
 const FIRST = 'later/';
 
-export class Later {
+export class TimerPoller {
   readonly #state: State;
   readonly #leader: Pick<Leader, 'propose' | 'inTurn' | 'lookSoon'>;
   /** The timers up to the horizon. */
-  readonly #near = new Alarms();
+  readonly #upcoming = new DeadlineQueue();
   /** Start key of the next page. */
   #from = FIRST;
   #isReading = false;
@@ -33,56 +33,56 @@ export class Later {
   constructor(state: State, leader: Pick<Leader, 'propose' | 'inTurn' | 'lookSoon'>) {
     this.#state = state;
     this.#leader = leader;
-    this.#near.horizonMs = 0;
+    this.#upcoming.horizonMs = 0;
   }
 
   /** Resets on a leadership change. */
   restart(): void {
-    this.#near.clear();
-    this.#near.horizonMs = 0;
+    this.#upcoming.clear();
+    this.#upcoming.horizonMs = 0;
     this.#from = FIRST;
     this.#isReading = false;
     this.#isEnding = false;
   }
 
   hear(event: StateEvent): void {
-    if (event.type === 'later') this.#near.set(event.id, event.atMs);
+    if (event.type === 'later') this.#upcoming.set(event.id, event.atMs);
     else if (event.type === 'delays-ended') this.#isEnding = false;
     else if (event.type === 'quarantine-ended') this.#mustRewind = true;
   }
 
   /** When to poll next; infinite if only an event can create work. */
   get nextMs(): number {
-    if (!this.#isAny || this.#isEnding || !this.#hasRoom) return Number.POSITIVE_INFINITY;
-    return this.#isReading ? this.#near.nextMs : Math.min(this.#near.nextMs, this.#readMs);
+    if (!this.#hasTimers || this.#isEnding || !this.#hasCapacity) return Number.POSITIVE_INFINITY;
+    return this.#isReading ? this.#upcoming.nextMs : Math.min(this.#upcoming.nextMs, this.#readMs);
   }
 
   look(nowMs: number): void {
-    if (!this.#isAny) return;
+    if (!this.#hasTimers) return;
     if (!this.#isReading && this.#readMs <= nowMs) this.#read(nowMs + AHEAD_MS);
-    if (this.#isEnding || !this.#hasRoom) return;
-    const ids = this.#near.take(nowMs, COMMAND_ITEMS_MAX);
+    if (this.#isEnding || !this.#hasCapacity) return;
+    const ids = this.#upcoming.take(nowMs, COMMAND_ITEMS_MAX);
     if (ids.length === 0) return;
     this.#isEnding = true;
     this.#leader.propose({ type: 'end-delays', nowMs, ids }, (outcome) => {
       if (isAppended(outcome)) return;
       this.#isEnding = false;
-      for (const id of ids) this.#near.set(id, nowMs);
+      for (const id of ids) this.#upcoming.set(id, nowMs);
     });
   }
 
-  get #isAny(): boolean {
+  get #hasTimers(): boolean {
     return (this.#state.meta.later ?? 0) > 0;
   }
 
-  get #hasRoom(): boolean {
+  get #hasCapacity(): boolean {
     const { waits, settings } = this.#state.meta;
-    return !isScarce(this.#state) && waits < WAITING_SHARE * settings.pendingRunsMax;
+    return !isDiskScarce(this.#state) && waits < WAITING_SHARE * settings.pendingRunsMax;
   }
 
   /** When to read the next page. */
   get #readMs(): number {
-    return this.#near.size < PAGE_ROWS ? this.#near.horizonMs - AHEAD_MS / 2 : Number.POSITIVE_INFINITY;
+    return this.#upcoming.size < PAGE_ROWS ? this.#upcoming.horizonMs - AHEAD_MS / 2 : Number.POSITIVE_INFINITY;
   }
 
   #read(untilMs: number): void {
@@ -90,7 +90,7 @@ export class Later {
     if (this.#mustRewind) this.#from = FIRST;
     this.#mustRewind = false;
     // Extend the horizon first, so that timers added during the read are not lost.
-    this.#near.horizonMs = untilMs;
+    this.#upcoming.horizonMs = untilMs;
     const to = keys.endOf('later', untilMs);
     let then = (): void => {};
     const inTurn = this.#leader.inTurn(() => then());
@@ -98,10 +98,10 @@ export class Later {
       then = () => {
         if (error !== null) throw new CodedError('storage-failed', `the state could not be read: ${error.message}`);
         this.#isReading = false;
-        for (const { key } of rows) this.#near.set(...partsOf(key));
+        for (const { key } of rows) this.#upcoming.set(...partsOf(key));
         this.#from = nextFrom ?? to;
         // The remaining timers of the last ms come with the next page.
-        if (nextFrom !== null) this.#near.horizonMs = partsOf(nextFrom)[1];
+        if (nextFrom !== null) this.#upcoming.horizonMs = partsOf(nextFrom)[1];
         this.#leader.lookSoon();
       };
       inTurn();

@@ -5,7 +5,7 @@ import type { Command } from '../state/command.ts';
 import type { StateEvent } from '../state/event.ts';
 import type { WriteCall } from '../state/intent.ts';
 import type { EventsMessage, LeadingMessage } from '../storage/state-actor.ts';
-import type { Picture } from './picture.ts';
+import type { LeaderCache } from './picture.ts';
 
 export interface CompleteMessage {
   readonly type: 'complete';
@@ -13,17 +13,17 @@ export interface CompleteMessage {
 }
 
 /** `NodeMessage` is the type of the messages that nodes send to the dispatcher. */
-export type SchedulerMessage<Word> =
+export type SchedulerMessage<NodeMessage> =
   | LeadingMessage
   | EventsMessage
   | CompleteMessage
-  | { readonly type: 'from-node'; readonly message: Word }
+  | { readonly type: 'from-node'; readonly message: NodeMessage }
   /** A timer or reply callback; dropped if leadership has changed. */
   | { readonly type: 'run'; readonly epoch: number; readonly run: () => void };
 
 /** The services that the scheduler actor offers its components. */
 export interface Leader {
-  readonly picture: Picture;
+  readonly picture: LeaderCache;
   /** The Raft term. */
   readonly term: number;
   /** Logged time of the newest entry when this leader took office. */
@@ -46,14 +46,14 @@ export interface Leader {
 }
 
 /** The dispatcher, which sends orders to nodes and collects results. It is implemented in a higher layer. */
-export interface Dispatching<Word> {
+export interface Dispatching<NodeMessage> {
   /** Called before each message is handled. */
   awake(): void;
   /** Resets on a leadership change. */
   restart(isLeading: boolean): void;
   /** Called after the leader's cache has been updated with the event. */
   hear(event: StateEvent): void;
-  take(word: Word): void;
+  take(nodeMessage: NodeMessage): void;
   /** Called after each sweep. `isFirst`: the cache has just been loaded. */
   review(isFirst: boolean): void;
   /** This server is stopping and no node takes work or can lead, so due jobs are left to the next leader. */

@@ -1,14 +1,14 @@
 /** Renders a notification from its row. `apply` must not do this, since rows must not depend on the build. */
 import { roundDuration, shortDuration } from '../../jobs/field-kinds.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
-import { type Lacking, lackWords, missWords, waitWords } from '../../jobs/lack-words.ts';
-import { endingWords } from '../../jobs/outcome-words.ts';
-import { isOver, type Pause } from '../../jobs/pause.ts';
-import { lostWords } from '../../jobs/retry.ts';
-import { type Message, tookMs } from '../../messages/message.ts';
-import type { MessengerMessage } from '../../messages/messenger-actor.ts';
+import { describeMiss, describeNodeShortage, describeWait, type WaitContext } from '../../jobs/lack-words.ts';
+import { describeEnding } from '../../jobs/outcome-words.ts';
+import { hasPauseEnded, type Pause } from '../../jobs/pause.ts';
+import { describeLostRetry } from '../../jobs/retry.ts';
+import { type JobNotification, runDurationMs } from '../../messages/message.ts';
+import type { NotifierMessage } from '../../messages/messenger-actor.ts';
 import { jobOfRun, jobRow } from '../state/applying.ts';
-import type { MessageRow, News, ToldRun } from '../state/message-rows.ts';
+import type { MessageRow, NotifiedEvent, RunSummary } from '../state/message-rows.ts';
 import { keys } from '../state/row-keys.ts';
 import type { RunRow } from '../state/rows.ts';
 import type { State } from '../state/state.ts';
@@ -16,14 +16,14 @@ import type { StatusRow } from '../state/status-row.ts';
 import type { Leader } from './leader.ts';
 import type { Roster } from './roster.ts';
 
-export function messageFrom(
+export function notificationFromRow(
   state: State,
   { about, term: writtenIn, tries, undelivered }: MessageRow,
   { term, picture }: Pick<Leader, 'term' | 'picture'>,
-): Exclude<MessengerMessage, { type: 'wishes' }> {
+): Exclude<NotifierMessage, { type: 'wishes' }> {
   const uid = about.type === 'news' ? about.uid : partsOfRun(about.run)[0];
   const { nextMs = null, paused = null, lastSuccessMs = null } = state.get<StatusRow>(keys.status(uid)) ?? {};
-  const job: Message['job'] = { ...about.job, nextMs };
+  const job: JobNotification['job'] = { ...about.job, nextMs };
   const mayHaveIt = undelivered === null ? tries > 0 : undelivered.some((failure) => failure.mayHaveIt);
   const mayBeRepeated = mayHaveIt || writtenIn !== term;
   const only = undelivered?.map(({ receiver }) => receiver) ?? null;
@@ -32,8 +32,8 @@ export function messageFrom(
     return { type: 'process', output: { ...output, job, mayBeRepeated }, only };
   }
   const { happening, endOf, atMs, nominalMs, run, failures, heldBack, summed, isForPrograms } = about;
-  const isPaused = paused !== null && !isOver(paused, state.meta.loggedMs);
-  const message: Message = {
+  const isPaused = paused !== null && !hasPauseEnded(paused, state.meta.loggedMs);
+  const message: JobNotification = {
     id: `${happening}-${summed === undefined ? '' : `${summed}-`}${run?.id ?? `${uid}-${nominalMs ?? atMs}`}`,
     happening,
     atMs,
@@ -41,7 +41,7 @@ export function messageFrom(
     job,
     nominalMs,
     run: run && { ...run, state: state.get<RunRow>(keys.run(...partsOfRun(run.id)))?.state ?? run.state },
-    reason: `${reasonOf(state, about, picture.roster)}${happening === 'failed' && isPaused ? pausedWords(paused) : ''}`,
+    reason: `${reasonOf(state, about, picture.roster)}${happening === 'failed' && isPaused ? describePause(paused) : ''}`,
     failures,
     lastSuccessMs,
     heldBack,
@@ -53,27 +53,27 @@ export function messageFrom(
 }
 
 /** A paused job sends nothing more until it is resumed, so the notification must say so. */
-function pausedWords({ reason }: Pause): string {
+function describePause({ reason }: Pause): string {
   return `. The job is paused${reason === '' ? '' : `: ${reason}`}`;
 }
 
-function reasonOf(state: State, news: News, roster: Roster): string {
-  const { happening, endOf, run, reason, count = 1, limitMs = 0, heldBack, summed = happening } = news;
+function reasonOf(state: State, event: NotifiedEvent, roster: Roster): string {
+  const { happening, endOf, run, reason, count = 1, limitMs = 0, heldBack, summed = happening } = event;
   switch (happening) {
     case 'failed':
-      return run === null ? '' : failureWords(state, news.uid, run);
+      return run === null ? '' : describeFailure(state, event.uid, run);
     case 'missed':
-      return `${count > 1 ? `${count} nominal times: ` : ''}${missWords(reason, lackingOf(news, roster))}`;
+      return `${count > 1 ? `${count} nominal times: ` : ''}${describeMiss(reason, recordedWaitContext(event, roster))}`;
     case 'waiting':
-      return `it has waited for ${shortDuration(limitMs)} ${waitWords(news.reason, lackingNow(state, news, roster))}`;
+      return `it has waited for ${shortDuration(limitMs)} ${describeWait(event.reason, currentWaitContext(state, event, roster))}`;
     case 'recovered':
-      return endOf === undefined ? '' : `it took long, and ended after ${roundDuration(tookMs(run) ?? 0)}`;
+      return endOf === undefined ? '' : `it took long, and ended after ${roundDuration(runDurationMs(run) ?? 0)}`;
     case 'slow':
       return `it has been running for more than ${shortDuration(limitMs)}`;
     case 'not-started':
-      return `no run had begun ${shortDuration(limitMs)} after its nominal time${lackWords(lackingOf(news, roster))}`;
+      return `no run had begun ${shortDuration(limitMs)} after its nominal time${describeNodeShortage(recordedWaitContext(event, roster))}`;
     case 'not-succeeded':
-      return `no run had succeeded ${shortDuration(limitMs)} after its nominal time${lackWords(lackingOf(news, roster))}`;
+      return `no run had succeeded ${shortDuration(limitMs)} after its nominal time${describeNodeShortage(recordedWaitContext(event, roster))}`;
     case 'summary':
       return `${summed.replace('-', ' ')} ${heldBack} more times in this hour`;
     default:
@@ -81,18 +81,18 @@ function reasonOf(state: State, news: News, roster: Roster): string {
   }
 }
 
-function failureWords(state: State, uid: string, run: ToldRun): string {
+function describeFailure(state: State, uid: string, run: RunSummary): string {
   const job = jobRow(state, uid)?.job;
-  const why = job === undefined ? '' : lostWords(job, { outcome: run.outcome, attempt: run.attempts });
-  return `${endingWords({ ...run, exit_code: run.exitCode })}${why}`;
+  const why = job === undefined ? '' : describeLostRetry(job, { outcome: run.outcome, attempt: run.attempts });
+  return `${describeEnding({ ...run, exit_code: run.exitCode })}${why}`;
 }
 
 /** Describes the nodes as they are now, since the run is still waiting. */
-function lackingNow(state: State, { reason, run }: News, roster: Roster): Lacking {
+function currentWaitContext(state: State, { reason, run }: NotifiedEvent, roster: Roster): WaitContext {
   const job = run === null || reason !== '' ? undefined : jobOfRun(state, run.id);
   return { lack: job && roster.lackFor(job), tags: job?.tags ?? null, nodes: roster.tagsPresent };
 }
 
-function lackingOf({ lack, tags = null }: News, roster: Roster): Lacking {
+function recordedWaitContext({ lack, tags = null }: NotifiedEvent, roster: Roster): WaitContext {
   return { lack, tags, nodes: lack?.matching === 0 ? roster.tagsPresent : null };
 }

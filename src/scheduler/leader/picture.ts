@@ -10,26 +10,26 @@
 import { parseExecutionId, parseRunId } from '../../jobs/ids.ts';
 import type { AssignItem } from '../state/command.ts';
 import type { StateEvent } from '../state/event.ts';
-import { isHeldOpen } from '../state/held-units.ts';
+import { holdsOrphanedUnits } from '../state/held-units.ts';
 import type { Result } from '../state/intent.ts';
 import { keys } from '../state/row-keys.ts';
 import type { JobRow, NodeRow, OpenRow } from '../state/rows.ts';
 import type { State } from '../state/state.ts';
 import type { StatusRow } from '../state/status-row.ts';
-import { Alarms } from './alarms.ts';
+import { DeadlineQueue } from './alarms.ts';
 import { Reservations } from './reservations.ts';
 import { Roster } from './roster.ts';
-import { type Found, scanFound } from './sweep.ts';
-import { Waiting } from './waiting.ts';
+import { type SweepResult, sweepRows } from './sweep.ts';
+import { WaitQueue } from './waiting.ts';
 
-export class Picture {
+export class LeaderCache {
   /**
    * Jobs by next scheduled time. Only the start of the on-disk due index is held, since there may be a million jobs.
    */
-  readonly due = new Alarms();
+  readonly due = new DeadlineQueue();
   /** Due jobs that are paused or in their jitter, by when to decide them. Batching makes skips cheaper than runs. */
-  readonly paused = new Alarms();
-  readonly waiting = new Waiting();
+  readonly paused = new DeadlineQueue();
+  readonly waiting = new WaitQueue();
   readonly roster = new Roster();
   readonly reservations = new Reservations(this.roster);
   /** Assigned, unfinished executions whose job exists or that still hold shared-limit units. */
@@ -39,7 +39,7 @@ export class Picture {
   /** Keys changed since the current sweep started; null between sweeps. */
   #touched: Set<string> | null = null;
   /** Whether this leader's first sweep has finished. */
-  #isRead = false;
+  #isLoaded = false;
 
   /** `aheadMs` is how much of the due index is held in memory: two sweep intervals. */
   constructor(state: State, aheadMs = 10_000) {
@@ -58,7 +58,7 @@ export class Picture {
     this.reservations.clear();
     this.open.clear();
     this.#touched = null;
-    this.#isRead = false;
+    this.#isLoaded = false;
   }
 
   hear(event: StateEvent): void {
@@ -133,24 +133,24 @@ export class Picture {
   /**
    * Reads the rows for `take`: everything the first time, and later only due jobs and purges. Run one sweep at a time.
    */
-  sweep(nowMs: number, done: (error: Error | null, found: Found) => void): void {
+  sweep(nowMs: number, done: (error: Error | null, found: SweepResult) => void): void {
     const horizonMs = nowMs + this.#aheadMs;
     // Extend the horizon first, so that a job moved into the new window during the read is not lost.
     this.due.horizonMs = horizonMs;
     this.#touched = new Set();
-    scanFound(this.#state, { isFirst: !this.#isRead, horizonMs }, done);
+    sweepRows(this.#state, { isFirst: !this.#isLoaded, horizonMs }, done);
   }
 
-  take({ nodes, open, waits, due }: Found): void {
+  take({ nodes, open, waits, due }: SweepResult): void {
     const touched = this.#touched ?? new Set();
     this.#touched = null;
     for (const [uid, nextMs] of due) if (!touched.has(uid) && !this.paused.has(uid)) this.due.set(uid, nextMs);
-    if (this.#isRead) return;
-    this.#isRead = true;
+    if (this.#isLoaded) return;
+    this.#isLoaded = true;
     for (const [key, wait] of waits) if (!touched.has(key)) this.waiting.add(wait);
     for (const [execution, row] of open) {
       if (touched.has(execution)) continue;
-      if (this.#hasJob(execution) || isHeldOpen(this.#state, execution)) this.open.set(execution, row);
+      if (this.#hasJob(execution) || holdsOrphanedUnits(this.#state, execution)) this.open.set(execution, row);
     }
     this.roster.takeIn(nodes.filter(({ node }) => !touched.has(keys.node(node))));
     for (const [execution, { node }] of this.open) this.roster.opened(node, execution);
@@ -180,7 +180,7 @@ export class Picture {
   /** A deleted job's executions keep running and occupy their slots while its rows are purged. */
   #orphan(uid: string): void {
     for (const execution of this.open.keys()) {
-      if (execution.startsWith(`${uid}-`) && !isHeldOpen(this.#state, execution)) this.open.delete(execution);
+      if (execution.startsWith(`${uid}-`) && !holdsOrphanedUnits(this.#state, execution)) this.open.delete(execution);
     }
     this.roster.orphan(uid);
   }

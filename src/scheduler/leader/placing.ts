@@ -6,46 +6,46 @@
 import type { Random } from '../../base/random.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import type { Job } from '../../jobs/job.ts';
-import { isCandidate, isOnAll } from '../../jobs/placement.ts';
+import { isCandidate, runsOnAllNodes } from '../../jobs/placement.ts';
 import {
-  areFree,
+  hasFreeUnits,
   hasUnits,
-  inRateAtMs,
-  isInRate,
   limitTooSmall,
+  ratesAllow,
+  ratesAllowAtMs,
   type SharedLimit,
   type Units,
-  withBegun,
-  withStarted,
-  withTaken,
+  withAttemptsStarted,
+  withRunStarted,
+  withUnitsAcquired,
 } from '../../jobs/shared-limit.ts';
-import { changeOfRun, jobOfRun, jobRow } from '../state/applying.ts';
-import { lacksParents } from '../state/arrivals.ts';
+import { jobOfRun, jobRow, overridesOfRun } from '../state/applying.ts';
+import { awaitsParents } from '../state/arrivals.ts';
 import { type AssignItem, COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX } from '../state/command.ts';
 import { isAtLevel } from '../state/feature-level.ts';
-import { holdOf, pausesNow } from '../state/held-runs.ts';
-import { isApart, placeWaited } from '../state/left-out.ts';
+import { activePauses, deferringPause } from '../state/held-runs.ts';
+import { forbidsOverlapPerNode, placeAfterWait } from '../state/left-out.ts';
 import { isAnyRunning, mustStartAlone } from '../state/overlaps.ts';
 import { keys } from '../state/row-keys.ts';
 import type { RunRow, WaitRow } from '../state/rows.ts';
-import { isScarce } from '../state/spare-room.ts';
+import { isDiskScarce } from '../state/spare-room.ts';
 import { RESTART_MS } from '../state/start-by.ts';
 import type { State } from '../state/state.ts';
 import type { PauseView } from '../state/views.ts';
-import type { Picture } from './picture.ts';
+import type { LeaderCache } from './picture.ts';
 import type { Placed } from './roster.ts';
 import type { Schedules } from './schedules.ts';
-import { Spread } from './spread.ts';
-import { DUE_PRIORITY, Turns } from './waiting.ts';
+import { TargetSpread } from './spread.ts';
+import { DUE_PRIORITY, PriorityTurns } from './waiting.ts';
 
 export interface PlacingOptions {
   readonly state: State;
   readonly schedules: Schedules;
-  readonly picture: Picture;
+  readonly picture: LeaderCache;
   readonly random: Random;
 }
 
-export interface Look {
+export interface PlacementResult {
   readonly items: readonly AssignItem[];
   /** When to run the next pass; null if only a change requires one. */
   readonly againMs: number | null;
@@ -60,7 +60,7 @@ export interface Look {
 type Group = string;
 
 /** State shared by the queues during one pass. */
-interface Search {
+interface PlacementPass {
   readonly nowMs: number;
   readonly lines: number;
   /** Groups that cannot be placed now. */
@@ -82,43 +82,43 @@ interface Search {
 }
 
 /** Per-pass limits on placements tried and waits examined. */
-const WAITS_PER_LOOK = 1_000;
-const WAITS_PASSED_PER_LOOK = 10_000;
+const PLACEMENTS_PER_PASS = 1_000;
+const WAITS_EXAMINED_PER_PASS = 10_000;
 const NEXT_WAITS_MS = 250;
 /**
  * After this many consecutive unplaceable waits, the scan continues only occasionally instead of for every freed slot.
  */
-const WAITS_IN_VAIN = 50;
+const FAILED_STREAK_MAX = 50;
 const WAITS_PAUSE_MS = 50;
 /** Limits fruitless scanning of a long queue to a few percent of the thread. */
-const WAITS_IN_VAIN_PER_MS = 100;
+const FRUITLESS_WAITS_PER_MS = 100;
 /** A node silent for this long has lost its session. If it still has one and takes no work, it is draining. */
 const SILENT_MS = 10_000;
 
 export class Placing {
   readonly #options: PlacingOptions;
-  readonly #spread: Spread;
-  readonly #turns = new Turns();
+  readonly #spread: TargetSpread;
+  readonly #turns = new PriorityTurns();
   /** Cached placement keys: a long queue is scanned often, and its runs do not change while they wait. */
-  readonly #kinds = new WeakMap<WaitRow, string>();
+  readonly #placementKeys = new WeakMap<WaitRow, string>();
   /** No fruitless scan continues before this time. */
   #fromMs = 0;
 
   constructor(options: PlacingOptions) {
     this.#options = options;
-    this.#spread = new Spread(options.state, options.picture.reservations);
+    this.#spread = new TargetSpread(options.state, options.picture.reservations);
   }
 
   /** `monotonicMs` is the timestamp for reservations. With `isAnyDue`, due jobs share the turns of scheduled runs. */
-  place(nowMs: number, monotonicMs: number, isAnyDue = false): Look {
+  place(nowMs: number, monotonicMs: number, isAnyDue = false): PlacementResult {
     const { state, picture } = this.#options;
     const { waiting, roster, reservations } = picture;
     const priorities = waiting.priorities(nowMs);
     let free = roster.freeSlots;
-    if (isScarce(state) || free === 0) return { items: [], againMs: null, leftForDue: 0 };
+    if (isDiskScarce(state) || free === 0) return { items: [], againMs: null, leftForDue: 0 };
     const { keptUnits } = roster;
     roster.keptUnits = [];
-    const search: Search = {
+    const search: PlacementPass = {
       nowMs,
       lines: priorities.length,
       hopeless: new Set(),
@@ -165,54 +165,54 @@ export class Placing {
       isShort ? this.#fromMs : Number.POSITIVE_INFINITY,
     );
     if (search.inVain > 0 && !isShort)
-      this.#fromMs = nowMs + Math.max(WAITS_PAUSE_MS, search.inVain / WAITS_IN_VAIN_PER_MS);
+      this.#fromMs = nowMs + Math.max(WAITS_PAUSE_MS, search.inVain / FRUITLESS_WAITS_PER_MS);
     return { items, againMs: againMs === Number.POSITIVE_INFINITY ? null : againMs, leftForDue };
   }
 
   /** Lazily places the waits of one priority, each against the slots that are free when it is requested. */
-  *#search(priority: number, search: Search): Generator<AssignItem, undefined> {
+  *#search(priority: number, search: PlacementPass): Generator<AssignItem, undefined> {
     const { waiting, roster, reservations } = this.#options.picture;
     const { nowMs, hopeless } = search;
-    const triedMax = Math.ceil(Math.min(WAITS_PER_LOOK, roster.placementsPerTurn) / search.lines);
-    const passedMax = WAITS_PASSED_PER_LOOK / search.lines;
+    const triedMax = Math.ceil(Math.min(PLACEMENTS_PER_PASS, roster.placementsPerTurn) / search.lines);
+    const examinedMax = WAITS_EXAMINED_PER_PASS / search.lines;
     const hasRates = search.limits.some(({ rate }) => rate !== undefined);
-    let passed = 0;
+    let examined = 0;
     let tried = 0;
-    let inVain = 0;
+    let failedStreak = 0;
     for (const wait of waiting.line(priority)) {
-      if (tried >= triedMax || passed >= passedMax) {
+      if (tried >= triedMax || examined >= examinedMax) {
         // Rotate the queue so that the next pass reaches the rest.
-        waiting.postpone(priority, passed);
+        waiting.postpone(priority, examined);
         search.isCut = true;
         return;
       }
-      passed += 1;
-      if (inVain > WAITS_IN_VAIN) {
+      examined += 1;
+      if (failedStreak > FAILED_STREAK_MAX) {
         search.inVain += 1;
         if (nowMs < this.#fromMs) return;
       }
-      inVain += 1;
+      failedStreak += 1;
       const { run, ordinal } = wait;
       const node = this.#nodeOf(wait, nowMs);
       const group = this.#groupOf(wait, node);
       if (hopeless.has(group)) continue;
       if (wait.isBehind === true || reservations.has(keys.wait(run, ordinal))) {
-        inVain -= 1;
+        failedStreak -= 1;
         continue;
       }
-      if (this.#isHeld(run, search)) continue;
+      if (this.#isDeferred(run, search)) continue;
       const isAlone = mustStartAlone(this.#options.state, run);
       if (isAlone && this.#isAnyRunning(run, search)) continue;
       const isWhole = ordinal === null;
       const job = isWhole || hasRates ? jobOfRun(this.#options.state, run) : undefined;
       if (isWhole && job !== undefined && this.#lacksParents(run, job)) continue;
       const units = job?.limits ?? null;
-      if (!(isWhole ? hasUnits : isInRate)(search.limits, units, nowMs)) {
+      if (!(isWhole ? hasUnits : ratesAllow)(search.limits, units, nowMs)) {
         // The job lookup costs as much as a placement.
         tried += 1;
         hopeless.add(group);
-        if (isWhole) this.#keepUnits(wait, units, search);
-        else if (units !== null) search.rateMs = Math.min(search.rateMs, inRateAtMs(search.limits, units, nowMs));
+        if (isWhole) this.#reserveUnits(wait, units, search);
+        else if (units !== null) search.rateMs = Math.min(search.rateMs, ratesAllowAtMs(search.limits, units, nowMs));
         continue;
       }
       const found = this.#find(wait, node, nowMs);
@@ -223,14 +223,15 @@ export class Placing {
         continue;
       }
       const attempts = found.targets.length;
-      if (!isInRate(search.limits, units, nowMs, attempts)) {
+      if (!ratesAllow(search.limits, units, nowMs, attempts)) {
         hopeless.add(group);
-        this.#keepUnits(wait, units, search);
+        this.#reserveUnits(wait, units, search);
         continue;
       }
-      inVain = 0;
+      failedStreak = 0;
       if (isAlone) search.running.set(partsOfRun(run)[0], true);
-      if (units !== null) search.limits = (isWhole ? withBegun : withStarted)(search.limits, units, nowMs, attempts);
+      if (units !== null)
+        search.limits = (isWhole ? withRunStarted : withAttemptsStarted)(search.limits, units, nowMs, attempts);
       yield { run, ordinal, targets: found.targets };
     }
   }
@@ -238,43 +239,44 @@ export class Placing {
   #lacksParents(run: string, job: Job): boolean {
     const { state } = this.#options;
     const [uid, key] = partsOfRun(run);
-    return job.after !== null && lacksParents(state, { uid, job }, state.get<RunRow>(keys.run(uid, key)) as RunRow);
+    return job.after !== null && awaitsParents(state, { uid, job }, state.get<RunRow>(keys.run(uid, key)) as RunRow);
   }
 
-  #isAnyRunning(run: string, { running }: Search): boolean {
+  #isAnyRunning(run: string, { running }: PlacementPass): boolean {
     const [uid] = partsOfRun(run);
     const isRunning = running.get(uid) ?? isAnyRunning(this.#options.state, uid);
     running.set(uid, isRunning);
     return isRunning;
   }
 
-  #isHeld(run: string, { pauses, blackouts, nowMs }: Search): boolean {
+  #isDeferred(run: string, { pauses, blackouts, nowMs }: PlacementPass): boolean {
     const { state, schedules } = this.#options;
     if (!isAtLevel(state, 9)) return false;
     const [uid] = partsOfRun(run);
     const row = blackouts.has(uid) ? undefined : jobRow(state, uid);
     if (row !== undefined) blackouts.set(uid, schedules.isBlackout(row, nowMs));
     if (blackouts.get(uid) === true) return true;
-    const known = pauses.get(uid) ?? pausesNow(state, uid, nowMs);
+    const known = pauses.get(uid) ?? activePauses(state, uid, nowMs);
     pauses.set(uid, known);
-    return holdOf(state, run, known) !== null;
+    return deferringPause(state, run, known) !== null;
   }
 
   /** Reserves units for a run that lacks nothing else, so that later runs needing fewer cannot starve it. */
-  #keepUnits(wait: WaitRow, units: Units | null, search: Search): void {
+  #reserveUnits(wait: WaitRow, units: Units | null, search: PlacementPass): void {
     const { roster } = this.#options.picture;
     if (units === null || limitTooSmall(search.limits, units) !== undefined) return;
     const { limits, nowMs } = search;
     const found = this.#find(wait, null, nowMs);
     const attempts = found?.type === 'placed' ? found.targets.length : 1;
-    search.rateMs = Math.min(search.rateMs, inRateAtMs(limits, units, nowMs, attempts));
+    search.rateMs = Math.min(search.rateMs, ratesAllowAtMs(limits, units, nowMs, attempts));
     if (found?.type !== 'placed') return;
-    const isLate = areFree(limits, units);
+    const isLate = hasFreeUnits(limits, units);
     // Reserve no rate for a run that waits for units: their holders may need the rate for a retry before they can end.
-    const has = (wanted: Units) => (isLate ? isInRate(limits, wanted, nowMs, attempts) : areFree(limits, wanted));
+    const has = (wanted: Units) =>
+      isLate ? ratesAllow(limits, wanted, nowMs, attempts) : hasFreeUnits(limits, wanted);
     // Reserve only from the limits that fall short, or their units would sit idle too.
     const lacking = Object.fromEntries(Object.entries(units).filter(([name, count]) => !has({ [name]: count })));
-    search.limits = isLate ? withBegun(limits, lacking, nowMs, attempts) : withTaken(limits, lacking);
+    search.limits = isLate ? withRunStarted(limits, lacking, nowMs, attempts) : withUnitsAcquired(limits, lacking);
     roster.keptUnits = [...roster.keptUnits, { units: lacking, attempts }];
   }
 
@@ -297,12 +299,12 @@ export class Placing {
     if (job === undefined) return null;
     if (tries === 0) return takesWork && isCandidate(row, job) ? node : null;
     const mayReturn = row.isOpen || nowMs - (row.closedMs ?? 0) < RESTART_MS;
-    return mayReturn && isOnAll(job, state.meta.settings.defaultTargets) ? node : null;
+    return mayReturn && runsOnAllNodes(job, state.meta.settings.defaultTargets) ? node : null;
   }
 
   #groupOf(wait: WaitRow, node: string | null): Group {
     const { run, ordinal, tries, avoid } = wait;
-    const job = this.#kindOf(wait);
+    const job = this.#placementKeyOf(wait);
     if (ordinal === null) return job;
     if (node !== null) return `${job} node ${node}`;
     if (avoid !== undefined) return `${run} target ${ordinal}`;
@@ -312,14 +314,14 @@ export class Placing {
   }
 
   /** Returns a key shared by runs that need the same nodes: a job's runs, unless they override the placement. */
-  #kindOf(wait: WaitRow): string {
-    const known = this.#kinds.get(wait);
+  #placementKeyOf(wait: WaitRow): string {
+    const known = this.#placementKeys.get(wait);
     if (known !== undefined) return known;
     const [uid] = partsOfRun(wait.run);
-    const { executor, node, tags, targets } = changeOfRun(this.#options.state, wait.run) ?? {};
+    const { executor, node, tags, targets } = overridesOfRun(this.#options.state, wait.run) ?? {};
     const isOwn = node !== undefined || tags !== undefined || targets !== undefined;
     const kind = isOwn ? `${uid} ${JSON.stringify([executor, node, tags, targets])}` : `${uid} ${executor ?? ''}`;
-    this.#kinds.set(wait, kind);
+    this.#placementKeys.set(wait, kind);
     return kind;
   }
 
@@ -331,14 +333,14 @@ export class Placing {
     if (job === undefined) return undefined;
     if (ordinal === null) {
       const placed = roster.place(job, state.meta.settings.defaultTargets, random);
-      const isMet = placed.type === 'placed' && placeWaited(state, run, placed.targets).targets.length === 0;
-      return isMet ? { type: 'no-slot' } : placed;
+      const isAllBusy = placed.type === 'placed' && placeAfterWait(state, run, placed.targets).targets.length === 0;
+      return isAllBusy ? { type: 'no-slot' } : placed;
     }
     if (node !== null) return roster.placeOne(job, node, random);
     const takenByOwn = this.#spread.taken(run, ordinal, nowMs);
     if (takenByOwn === null) return undefined;
     // Runs of such a job may overlap, but only on different nodes (`left-out.ts`).
-    const isAlone = isApart(state, job);
+    const isAlone = forbidsOverlapPerNode(state, job);
     const taken = (other: string) => takenByOwn(other) || (isAlone && roster.isBusyBeside(run, other));
     const elsewhere =
       avoid === undefined ? null : roster.placeOne(job, null, random, (other) => other === avoid || taken(other));

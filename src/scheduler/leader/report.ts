@@ -6,7 +6,7 @@ import type { Clock } from '../../base/time.ts';
 import { EXECUTION_OUTCOMES } from '../../jobs/execution.ts';
 import { causeOfRun, parseExecutionId, parseRunId } from '../../jobs/ids.ts';
 import { writeInstant } from '../../jobs/instant.ts';
-import { isAskedFor } from '../../jobs/run.ts';
+import { isRequestedCause } from '../../jobs/run.ts';
 import type { StateEvent } from '../state/event.ts';
 import { OutcomeCounter } from './count-outcomes.ts';
 
@@ -70,8 +70,8 @@ export class Report {
     const { uid, outcome, reason, count, firstMs, isTrigger } = event;
     if (outcome === 'open') return;
     // An operator disabled or paused the child, and needs no warning for each parent run.
-    const isWanted = isTrigger === true && (reason === 'disabled' || reason === 'paused');
-    if (outcome === 'ran' || isWanted) return;
+    const isDeliberate = isTrigger === true && (reason === 'disabled' || reason === 'paused');
+    if (outcome === 'ran' || isDeliberate) return;
     this.#noisy.warn(`${outcome}: ${reason}`, {
       job: this.#options.jobName(uid),
       count,
@@ -90,6 +90,6 @@ export class Report {
     if (state !== 'missed') return this.#options.log.info(`run ${state}`, { job, run });
     // Missed scheduled and child runs are logged through their fires.
     const cause = causeOfRun(run);
-    if (isAskedFor(cause)) this.#noisy.warn(`missed: ${reason}`, { job, run });
+    if (isRequestedCause(cause)) this.#noisy.warn(`missed: ${reason}`, { job, run });
   }
 }

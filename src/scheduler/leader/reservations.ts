@@ -4,40 +4,40 @@ import type { Roster } from './roster.ts';
 
 export class Reservations {
   readonly #roster: Roster;
-  readonly #held = new Map<string, { readonly targets: readonly Target[]; readonly sinceMs: number }>();
+  readonly #reservations = new Map<string, { readonly targets: readonly Target[]; readonly sinceMs: number }>();
 
   constructor(roster: Roster) {
     this.#roster = roster;
   }
 
-  has(about: string): boolean {
-    return this.#held.has(about);
+  has(key: string): boolean {
+    return this.#reservations.has(key);
   }
 
   /** Returns the monotonic time of the reservation, or -Infinity if there is none. */
-  sinceMs(about: string): number {
-    return this.#held.get(about)?.sinceMs ?? Number.NEGATIVE_INFINITY;
+  sinceMs(key: string): number {
+    return this.#reservations.get(key)?.sinceMs ?? Number.NEGATIVE_INFINITY;
   }
 
-  hold(about: string, targets: readonly Target[], nowMs: number): void {
-    this.release(about);
+  hold(key: string, targets: readonly Target[], nowMs: number): void {
+    this.release(key);
     this.#roster.reserve(targets);
-    this.#held.set(about, { targets, sinceMs: nowMs });
+    this.#reservations.set(key, { targets, sinceMs: nowMs });
   }
 
-  release(about: string): void {
-    const held = this.#held.get(about);
-    if (held === undefined) return;
-    this.#held.delete(about);
-    this.#roster.release(held.targets);
+  release(key: string): void {
+    const reservation = this.#reservations.get(key);
+    if (reservation === undefined) return;
+    this.#reservations.delete(key);
+    this.#roster.release(reservation.targets);
   }
 
   /** A safety net for leaked reservations, which would keep a job from ever firing again. */
   releaseOlderThan(sinceMs: number): void {
-    for (const [about, held] of this.#held) if (held.sinceMs < sinceMs) this.release(about);
+    for (const [key, reservation] of this.#reservations) if (reservation.sinceMs < sinceMs) this.release(key);
   }
 
   clear(): void {
-    this.#held.clear();
+    this.#reservations.clear();
   }
 }

@@ -18,15 +18,15 @@ import type { Leader } from './leader.ts';
 import { scanAll } from './sweep.ts';
 
 /** The last proposals are usually applied by then; ending something twice is harmless. */
-const AGAIN_MS = 50;
+const RETRY_MS = 50;
 /** Time for nodes to deliver results. A recovered server may hold some that it could not commit without a quorum. */
-const HEARD_MS = 2_000;
+const RESULTS_GRACE_MS = 2_000;
 
-export class RestoreEnding {
+export class RestoreFinisher {
   readonly #state: State;
   readonly #leader: Leader;
   #isBusy = false;
-  #hasHeard = false;
+  #hasWaited = false;
 
   constructor(state: State, leader: Leader) {
     this.#state = state;
@@ -36,16 +36,16 @@ export class RestoreEnding {
   /** Resets on a leadership change. */
   restart(): void {
     this.#isBusy = false;
-    this.#hasHeard = false;
+    this.#hasWaited = false;
   }
 
   look(): void {
     const { restoring } = this.#state.meta;
     if (this.#isBusy || restoring?.isComplete !== true) return;
     this.#isBusy = true;
-    if (this.#hasHeard || restoring.rows > 0) return this.#end();
-    this.#hasHeard = true;
-    this.#leader.after(HEARD_MS, () => this.#end());
+    if (this.#hasWaited || restoring.rows > 0) return this.#end();
+    this.#hasWaited = true;
+    this.#leader.after(RESULTS_GRACE_MS, () => this.#end());
   }
 
   #end(): void {
@@ -94,10 +94,10 @@ export class RestoreEnding {
       this.#isBusy = false;
       this.look();
     };
-    if (first === undefined) return this.#leader.after(AGAIN_MS, again);
+    if (first === undefined) return this.#leader.after(RETRY_MS, again);
     this.#leader.propose(first, (outcome: AskOutcome<RaftAnswer>) => {
       if (isAppended(outcome)) this.#propose(rest);
-      else this.#leader.after(AGAIN_MS, again);
+      else this.#leader.after(RETRY_MS, again);
     });
   }
 }

@@ -12,46 +12,46 @@
 import type { Actor, ActorContext, ActorRef, AskOutcome, Reply } from '../../actors/actor.ts';
 import { CodedError } from '../../base/errors.ts';
 import type { Timer } from '../../base/time.ts';
-import type { MessengerRef } from '../../messages/messenger-actor.ts';
+import type { NotifierRef } from '../../messages/messenger-actor.ts';
 import type { RaftAnswer, RaftRequest } from '../../raft/raft-protocol.ts';
 import { jobRow } from '../state/applying.ts';
-import { triggersLeft } from '../state/children-left.ts';
+import { pendingTriggers } from '../state/children-left.ts';
 import { COMMAND_ITEMS_MAX, type Command } from '../state/command.ts';
 import type { StateEvent } from '../state/event.ts';
 import type { CompleteAnswer } from '../state/intent.ts';
-import { isHeld } from '../state/restore-rows.ts';
+import { isRestoring } from '../state/restore-rows.ts';
 import { keys } from '../state/row-keys.ts';
 import type { NodeRow, WaitRow } from '../state/rows.ts';
 import type { ClusterSettings } from '../state/settings.ts';
 import type { State } from '../state/state.ts';
 import type { LeadingMessage } from '../storage/state-actor.ts';
-import { Calls, type CallsOptions, isAppended } from './calls.ts';
+import { ClientRequests, type ClientRequestsOptions, isAppended } from './calls.ts';
 import type { ClusterTime } from './cluster-time.ts';
-import { Courier } from './courier.ts';
+import { NotificationDispatcher } from './courier.ts';
 import { Firing } from './firing.ts';
-import { Later } from './later.ts';
+import { TimerPoller } from './later.ts';
 import type { Dispatching, Leader, SchedulerMessage } from './leader.ts';
-import { Picture } from './picture.ts';
+import { LeaderCache } from './picture.ts';
 import { Placing } from './placing.ts';
 import { Proposals } from './proposals.ts';
 import { Report } from './report.ts';
-import { RestoreEnding } from './restore-ending.ts';
-import { lacksOf } from './roster.ts';
+import { RestoreFinisher } from './restore-ending.ts';
+import { nodeShortageLookup } from './roster.ts';
 import type { Schedules } from './schedules.ts';
-import { type Found, scanAll } from './sweep.ts';
-import { ZoneRenewal } from './zone-renewal.ts';
+import { type SweepResult, scanAll } from './sweep.ts';
+import { Replanner } from './zone-renewal.ts';
 
-export interface SchedulerOptions<Word> {
+export interface SchedulerOptions<NodeMessage> {
   readonly state: State;
   readonly schedules: Schedules;
   readonly raft: ActorRef<RaftRequest, RaftAnswer>;
   readonly time: ClusterTime;
   /** This server's messenger. */
-  readonly messenger: MessengerRef;
+  readonly messenger: NotifierRef;
   readonly dispatcher: (
     leader: Leader,
     surroundings: Pick<ActorContext<unknown>, 'clock' | 'log'>,
-  ) => Dispatching<Word>;
+  ) => Dispatching<NodeMessage>;
   /** How long a live node may be silent. A new leader expires no wait before this time has passed. */
   readonly downMs: number;
   /** Written at genesis. */
@@ -77,28 +77,30 @@ const REFUSED_MS = 50;
 /** Retry delay while a new leader does not know the cluster time. */
 const TIME_UNKNOWN_MS = 50;
 /** Timer slack for an idle pass, so that it can coincide with a Raft tick. */
-const LOOK_LOOSE_MS = 60;
+const IDLE_SLACK_MS = 60;
 
-export function createSchedulerActor<Word>(
-  options: SchedulerOptions<Word>,
-): (context: ActorContext<SchedulerMessage<Word>, CompleteAnswer>) => Actor<SchedulerMessage<Word>, CompleteAnswer> {
+export function createSchedulerActor<NodeMessage>(
+  options: SchedulerOptions<NodeMessage>,
+): (
+  context: ActorContext<SchedulerMessage<NodeMessage>, CompleteAnswer>,
+) => Actor<SchedulerMessage<NodeMessage>, CompleteAnswer> {
   return (context) => new SchedulerActor(options, context);
 }
 
-class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnswer>, Leader {
-  readonly #options: SchedulerOptions<Word>;
-  readonly #context: ActorContext<SchedulerMessage<Word>, CompleteAnswer>;
-  readonly picture: Picture;
+class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>, CompleteAnswer>, Leader {
+  readonly #options: SchedulerOptions<NodeMessage>;
+  readonly #context: ActorContext<SchedulerMessage<NodeMessage>, CompleteAnswer>;
+  readonly picture: LeaderCache;
   readonly #firing: Firing;
   readonly #placing: Placing;
   readonly #proposals: Proposals;
-  readonly #calls: Calls;
+  readonly #calls: ClientRequests;
   readonly #report: Report;
-  readonly #zoneRenewal: ZoneRenewal;
-  readonly #courier: Courier;
-  readonly #restoring: RestoreEnding;
-  readonly #later: Later;
-  readonly #dispatcher: Dispatching<Word>;
+  readonly #zoneRenewal: Replanner;
+  readonly #notifications: NotificationDispatcher;
+  readonly #restoring: RestoreFinisher;
+  readonly #timers: TimerPoller;
+  readonly #dispatcher: Dispatching<NodeMessage>;
   readonly #pace: Pace;
   #isLeading = false;
   term = 0;
@@ -110,11 +112,14 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
   #timerAtMs = Number.POSITIVE_INFINITY;
   #refusedUntilMs = 0;
 
-  constructor(options: SchedulerOptions<Word>, context: ActorContext<SchedulerMessage<Word>, CompleteAnswer>) {
+  constructor(
+    options: SchedulerOptions<NodeMessage>,
+    context: ActorContext<SchedulerMessage<NodeMessage>, CompleteAnswer>,
+  ) {
     this.#options = options;
     this.#context = context;
     this.#pace = options.pace ?? PACE;
-    this.picture = new Picture(options.state, 2 * this.#pace.sweepMs);
+    this.picture = new LeaderCache(options.state, 2 * this.#pace.sweepMs);
     const { roster, reservations } = this.picture;
     const { clock, random, log, metrics } = context;
     const { state, schedules } = options;
@@ -130,7 +135,7 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
       this.#refusedUntilMs = this.nowMs + REFUSED_MS;
       this.#wake(this.#refusedUntilMs);
     });
-    this.#calls = new Calls({
+    this.#calls = new ClientRequests({
       state,
       schedules,
       roster,
@@ -148,10 +153,10 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
       jobName: (uid) => jobRow(options.state, uid)?.job.name ?? uid,
       nodeName: (node) => options.state.get<NodeRow>(keys.node(node))?.name ?? node,
     });
-    this.#zoneRenewal = new ZoneRenewal({ state, schedules, leader: this, log });
-    this.#restoring = new RestoreEnding(state, this);
-    this.#later = new Later(state, this);
-    this.#courier = new Courier({
+    this.#zoneRenewal = new Replanner({ state, schedules, leader: this, log });
+    this.#restoring = new RestoreFinisher(state, this);
+    this.#timers = new TimerPoller(state, this);
+    this.#notifications = new NotificationDispatcher({
       state,
       leader: this,
       askMessenger: (message, deadlineMs, answered) => this.#ask(options.messenger, message, deadlineMs, answered),
@@ -159,13 +164,13 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
     this.#dispatcher = options.dispatcher(this, { clock, log });
   }
 
-  receive(message: SchedulerMessage<Word>, reply: Reply<CompleteAnswer>): void {
+  receive(message: SchedulerMessage<NodeMessage>, reply: Reply<CompleteAnswer>): void {
     if (this.#isLeading) this.#dispatcher.awake();
     switch (message.type) {
       case 'leading':
-        return this.#lead(message);
+        return this.#onLeadershipChange(message);
       case 'events':
-        if (this.#isLeading) this.#hear(message.events);
+        if (this.#isLeading) this.#onEvents(message.events);
         return;
       case 'complete':
         if (!this.#isLeading) return reply({ type: 'refused', code: 'not-leader' });
@@ -179,7 +184,7 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
     }
   }
 
-  #lead({ isLeading, term }: LeadingMessage): void {
+  #onLeadershipChange({ isLeading, term }: LeadingMessage): void {
     this.#isLeading = isLeading;
     if (term !== this.term) this.sinceMs = this.#options.state.meta.loggedMs;
     this.term = term;
@@ -191,9 +196,9 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
     this.#firing.restart();
     this.#calls.restart();
     this.#zoneRenewal.restart();
-    this.#courier.restart();
+    this.#notifications.restart();
     this.#restoring.restart();
-    this.#later.restart();
+    this.#timers.restart();
     this.#dispatcher.restart(isLeading);
     if (!isLeading) return;
     this.#leadingSinceMs = this.#context.clock.monotonic();
@@ -212,23 +217,24 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
     });
   }
 
-  #hear(events: readonly StateEvent[]): void {
+  #onEvents(events: readonly StateEvent[]): void {
     for (const event of events) {
       this.picture.hear(event);
-      this.#later.hear(event);
+      this.#timers.hear(event);
       if (event.type === 'answered') this.#calls.ended(event.scope);
       else if (event.type === 'job-deleted') this.#firing.forget(event.uid);
       else if (event.type === 'purge-left') this.#purge(event.uid);
       else if (event.type === 'quarantine-ended') this.#reloadWaits(event.uid);
       else if (event.type === 'restore-complete') this.#restoring.look();
       // Reload everything: the cache describes the empty cluster before the restore.
-      else if (event.type === 'restored') return this.#lead({ type: 'leading', isLeading: true, term: this.term });
+      else if (event.type === 'restored')
+        return this.#onLeadershipChange({ type: 'leading', isLeading: true, term: this.term });
       this.#report.hear(event);
-      this.#courier.hear(event);
+      this.#notifications.hear(event);
       this.#dispatcher.hear(event);
     }
     // Run a pass immediately, so that freed slots go to waiting runs before the next request.
-    this.#look();
+    this.#poll();
   }
 
   #purge(uid: string): void {
@@ -247,7 +253,7 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
         const wait = state.get<WaitRow>(key);
         if (wait !== undefined) this.picture.waiting.add(wait);
       }
-      this.#look();
+      this.#poll();
     };
     scanAll(
       state,
@@ -269,26 +275,26 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
 
   fillSlots(): void {
     const { nowMs } = this;
-    if (isHeld(this.#options.state)) return;
+    if (isRestoring(this.#options.state)) return;
     if (this.picture.waiting.size > 0 || this.#firing.wantsSlots(nowMs)) this.#fillSlots(nowMs);
   }
 
-  #look(): void {
+  #poll(): void {
     this.#proposeGenesis();
-    if (isHeld(this.#options.state)) return;
+    if (isRestoring(this.#options.state)) return;
     this.#startChildren();
     const { nowMs } = this;
-    this.#later.look(nowMs);
+    this.#timers.look(nowMs);
     // Expire first, so that an overdue wait cannot block its job's next fire.
     this.#expireWaiting(nowMs);
     this.#fillSlots(nowMs);
-    this.#lookNext(nowMs);
+    this.#scheduleNextPoll(nowMs);
   }
 
   /** Proposes one entry at a time, so that clients and other jobs can interleave. */
   #startChildren(): void {
     const { reservations } = this.picture;
-    if (triggersLeft(this.#options.state) === 0 || reservations.has('start-children')) return;
+    if (pendingTriggers(this.#options.state) === 0 || reservations.has('start-children')) return;
     reservations.hold('start-children', [], this.#context.clock.monotonic());
     this.#proposals.proposeOr({ type: 'start-children', nowMs: this.nowMs }, () =>
       reservations.release('start-children'),
@@ -323,12 +329,12 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
   #expireWaiting(nowMs: number): void {
     const over = this.picture.waiting.expired(nowMs, COMMAND_ITEMS_MAX, nowMs + SETTLE_MS);
     if (over.length === 0 || this.#ledMs < this.#options.downMs) return;
-    const lackOf = lacksOf(this.#options.state, this.picture.roster);
+    const lackOf = nodeShortageLookup(this.#options.state, this.picture.roster);
     const waits = over.map(({ run, ordinal }) => ({ run, ordinal, ...(ordinal === null ? lackOf(run) : {}) }));
     this.propose({ type: 'expire', nowMs, waits });
   }
 
-  #moment(): ReturnType<CallsOptions['moment']> {
+  #moment(): ReturnType<ClientRequestsOptions['moment']> {
     const { state, time } = this.#options;
     if (state.meta.cluster === '' || !time.isKnown) return null;
     return { nowMs: this.nowMs, isSettled: this.#ledMs >= SETTLE_MS };
@@ -370,28 +376,28 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
   #sweep(isFirst: boolean): void {
     const epoch = this.#epoch;
     this.picture.sweep(this.nowMs, (error, found) => {
-      this.#context.self.send({ type: 'run', epoch, run: () => this.#swept(isFirst, error, found) });
+      this.#context.self.send({ type: 'run', epoch, run: () => this.#onSwept(isFirst, error, found) });
     });
   }
 
-  #swept(isFirst: boolean, error: Error | null, found: Found): void {
+  #onSwept(isFirst: boolean, error: Error | null, found: SweepResult): void {
     if (error !== null) throw new CodedError('storage-failed', `the state could not be read: ${error.message}`);
     // Schedule the next sweep only now, so that sweeps never overlap.
     this.after(this.#pace.sweepMs, () => this.#sweep(false));
     // During a restore the sweep has seen only part of the backup.
-    if (isHeld(this.#options.state)) return this.#restoring.look();
+    if (isRestoring(this.#options.state)) return this.#restoring.look();
     this.picture.take(found);
     this.picture.reservations.releaseOlderThan(this.#context.clock.monotonic() - this.#pace.sweepMs);
     for (const uid of found.purges) this.#purge(uid);
     this.#dispatcher.review(isFirst);
     this.#zoneRenewal.look();
-    this.#courier.look();
-    this.#look();
+    this.#notifications.look();
+    this.#poll();
   }
 
-  #lookNext(nowMs: number): void {
+  #scheduleNextPoll(nowMs: number): void {
     const { waiting } = this.picture;
-    const nextMs = Math.min(this.#firing.nextMs, this.#later.nextMs);
+    const nextMs = Math.min(this.#firing.nextMs, this.#timers.nextMs);
     // Nothing is pending, so wait for the next event or sweep.
     if (nextMs === Number.POSITIVE_INFINITY && waiting.size === 0 && this.#options.state.meta.cluster !== '') return;
     const dueMs = this.#dispatcher.isLeftToNext ? Number.POSITIVE_INFINITY : nextMs;
@@ -399,19 +405,19 @@ class SchedulerActor<Word> implements Actor<SchedulerMessage<Word>, CompleteAnsw
   }
 
   /** Sets the single timer to the earliest requested time, but not before the retry delay of a rejected proposal. */
-  #wake(wishedMs: number): void {
-    const atMs = Math.max(wishedMs, this.#refusedUntilMs);
+  #wake(requestedMs: number): void {
+    const atMs = Math.max(requestedMs, this.#refusedUntilMs);
     if (this.#timerAtMs <= atMs) return;
     this.#timer?.cancel();
     this.#timerAtMs = atMs;
     const { time } = this.#options;
     const { lookMs } = this.#pace;
     const delayMs = time.isKnown ? Math.min(Math.max(0, atMs - time.now()), lookMs) : TIME_UNKNOWN_MS;
-    const look = () => {
+    const onTimer = () => {
       this.#timerAtMs = Number.POSITIVE_INFINITY;
-      this.#look();
+      this.#poll();
     };
-    this.#timer = this.after(delayMs, look, delayMs === lookMs ? LOOK_LOOSE_MS : 0);
+    this.#timer = this.after(delayMs, onTimer, delayMs === lookMs ? IDLE_SLACK_MS : 0);
   }
 
   get nowMs(): number {

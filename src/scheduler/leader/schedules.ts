@@ -2,19 +2,19 @@
 
 import { isSameJson } from '../../base/same-json.ts';
 import { type Calendar, readCalendar } from '../../jobs/calendar.ts';
-import type { FireSource, NamedTimes } from '../../jobs/catch-up.ts';
+import type { FireSource, ScheduleInContext } from '../../jobs/catch-up.ts';
 import { closedAt } from '../../jobs/closures.ts';
 import type { Job } from '../../jobs/job.ts';
-import { fittingDays } from '../../jobs/month-days.ts';
-import { STANDARD_RULE } from '../../jobs/next.ts';
+import { matchingDays } from '../../jobs/month-days.ts';
+import { DEFAULT_DST_RULE } from '../../jobs/next.ts';
 import { type DayMoves, type Pin, pinsAfterChange, runDays } from '../../jobs/pinned-days.ts';
-import type { Exceptions, Reading, Timed } from '../../jobs/reading.ts';
+import type { ScheduledJob, ScheduleExceptions, ScheduleSettings } from '../../jobs/reading.ts';
 import { dependsOnName, parseSchedule, type Schedule } from '../../jobs/schedule.ts';
-import { NO_PARENTS, startsBy } from '../../jobs/starts-by.ts';
+import { NO_PARENTS, triggersOf } from '../../jobs/starts-by.ts';
 import { zoneOf } from '../../jobs/timing.ts';
-import type { CronLines } from '../../jobs/wall-lines.ts';
+import type { CronList } from '../../jobs/wall-lines.ts';
 import { offsetAt, UTC, type Zones } from '../../jobs/zone.ts';
-import { calendarsOf, closuresAt, unknownCalendar, versionsNow } from '../state/calendars.ts';
+import { calendarsOf, closuresAt, currentVersions, unknownCalendar } from '../state/calendars.ts';
 import type { RowSource } from '../state/reader.ts';
 import { keys } from '../state/row-keys.ts';
 import type { GenerationRow, JobRow } from '../state/rows.ts';
@@ -30,7 +30,7 @@ export interface Origin {
   /** The cluster's default time zone. */
   readonly defaultZone: string;
   /** The job that is replaced, if its moved times are to be kept (`pinned-days.ts`). */
-  readonly before?: Pick<Reading, 'exceptions'> | undefined;
+  readonly before?: Pick<ScheduleSettings, 'exceptions'> | undefined;
 }
 
 /** Compiles schedule texts once, however many jobs use them. */
@@ -47,21 +47,21 @@ export class Schedules {
   }
 
   /** Compiles a validated job's schedule. A schedule that this build cannot parse never fires. */
-  of(job: Timed['job']): Schedule {
-    if (!startsBy(job).isScheduled) return MANUAL;
-    return kept(this.#compiled, keyOf(job), () => {
+  of(job: ScheduledJob['job']): Schedule {
+    if (!triggersOf(job).isScheduled) return MANUAL;
+    return memoize(this.#compiled, keyOf(job), () => {
       const parsed = parseSchedule(job.schedule, job.name);
       return parsed.type === 'schedule' ? parsed.schedule : MANUAL;
     });
   }
 
   /** Returns the schedule settings to store with a job being saved. */
-  readingOf(job: Job, { nowMs, anchorMs, defaultZone, before }: Origin): Reading {
+  readingOf(job: Job, { nowMs, anchorMs, defaultZone, before }: Origin): ScheduleSettings {
     const names = calendarsOf(job);
-    const own: Exceptions = {
-      ...(names.length === 0 ? {} : { calendars: versionsNow(this.#rows, names) }),
+    const own: ScheduleExceptions = {
+      ...(names.length === 0 ? {} : { calendars: currentVersions(this.#rows, names) }),
       ...(names.length === 0 || job.onClosed === 'skip' || job.onClosed === null ? {} : { movesTo: job.onClosed }),
-      ...(job.clockChange === null ? {} : { clockChange: { ...STANDARD_RULE, ...job.clockChange } }),
+      ...(job.clockChange === null ? {} : { clockChange: { ...DEFAULT_DST_RULE, ...job.clockChange } }),
     };
     const zone = zoneOf(this.of(job), job.timezone, defaultZone);
     const pins = before === undefined ? [] : this.#pins(job, { zone, nowMs }, before.exceptions ?? {}, own);
@@ -74,7 +74,7 @@ export class Schedules {
     };
   }
 
-  sourceOf(timed: Timed, cursorMs: number): FireSource {
+  sourceOf(timed: ScheduledJob, cursorMs: number): FireSource {
     const { startsAtMs, expiresAtMs, disabled } = timed.job;
     const zone = this.zones.table(timed.zone) ?? UTC;
     const { clockChange } = timed.exceptions ?? {};
@@ -97,7 +97,7 @@ export class Schedules {
   }
 
   /** Returns the schedule as it was in the given generation. */
-  timesOf(source: Pick<RowSource, 'get'>, row: JobRow, generation: number): NamedTimes {
+  timesOf(source: Pick<RowSource, 'get'>, row: JobRow, generation: number): ScheduleInContext {
     const old = source.get<GenerationRow>(keys.generation(row.uid, generation));
     if (old === undefined) return this.sourceOf(row, 0);
     return this.sourceOf({ ...old, job: { ...row.job, schedule: old.schedule, ...NO_PARENTS } }, 0);
@@ -106,7 +106,7 @@ export class Schedules {
   /** Whether the job is in a blackout at `nowMs`. */
   isBlackout({ job, zone }: Pick<JobRow, 'job' | 'zone'>, nowMs: number): boolean {
     if (job.blackout === null) return false;
-    const versions = Object.entries(versionsNow(this.#rows, job.blackout));
+    const versions = Object.entries(currentVersions(this.#rows, job.blackout));
     const calendars = versions.map(([name, version]) => this.#calendar(name, version));
     return closedAt({ calendars, zone: this.zones.table(zone) ?? UTC }, nowMs).isClosed;
   }
@@ -117,19 +117,19 @@ export class Schedules {
   }
 
   /** Returns the schedule with its days moved by the job's calendars. */
-  #moved({ job, exceptions }: Timed, moves: DayMoves): Schedule {
+  #moved({ job, exceptions }: ScheduledJob, moves: DayMoves): Schedule {
     const schedule = this.of(job);
     if ((moves.direction === null && moves.pins.length === 0) || schedule.type !== 'cron') return schedule;
-    return kept(this.#compiled, `${keyOf(job)}\n${JSON.stringify(exceptions)}`, () => {
+    return memoize(this.#compiled, `${keyOf(job)}\n${JSON.stringify(exceptions)}`, () => {
       const lines = schedule.lines.map((line) => {
-        const days = runDays((year, month) => fittingDays(line, year, month), moves);
+        const days = runDays((year, month) => matchingDays(line, year, month), moves);
         return { ...line, days };
       });
-      return { ...schedule, lines: lines as unknown as CronLines };
+      return { ...schedule, lines: lines as unknown as CronList };
     });
   }
 
-  #moves({ calendars: versions = {}, movesTo, pins = [] }: Exceptions): DayMoves {
+  #moves({ calendars: versions = {}, movesTo, pins = [] }: ScheduleExceptions): DayMoves {
     const calendars = Object.entries(versions).map(([name, version]) => this.#calendar(name, version));
     return { calendars, direction: movesTo === undefined ? null : movesTo === 'next' ? 1 : -1, pins };
   }
@@ -137,8 +137,8 @@ export class Schedules {
   #pins(
     job: Job,
     at: { readonly zone: string; readonly nowMs: number },
-    before: Exceptions,
-    after: Exceptions,
+    before: ScheduleExceptions,
+    after: ScheduleExceptions,
   ): readonly Pin[] {
     const schedule = this.of(job);
     if (schedule.type !== 'cron') return [];
@@ -153,18 +153,18 @@ export class Schedules {
   }
 
   #calendar(name: string, version: number): Calendar {
-    return kept(this.#calendars, `${name}/${version}`, () => readCalendar(closuresAt(this.#rows, name, version)));
+    return memoize(this.#calendars, `${name}/${version}`, () => readCalendar(closuresAt(this.#rows, name, version)));
   }
 }
 
 const MANUAL: Schedule = { type: 'manual' };
 
 /** The cache key includes the name if the schedule uses `H` or `~`, which differ per job. */
-function keyOf({ name, schedule }: Timed['job']): string {
+function keyOf({ name, schedule }: ScheduledJob['job']): string {
   return dependsOnName(schedule) ? `${name} ${schedule}` : schedule;
 }
 
-function kept<Value>(known: Map<string, Value>, key: string, make: () => Value): Value {
+function memoize<Value>(known: Map<string, Value>, key: string, make: () => Value): Value {
   const one = known.get(key);
   if (one !== undefined) return one;
   if (known.size >= COMPILED_MAX) known.delete(known.keys().next().value as string);

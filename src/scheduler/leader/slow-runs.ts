@@ -7,23 +7,23 @@ import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
 import type { Job } from '../../jobs/job.ts';
 import { timeLimitMs } from '../../jobs/options/job-limits.ts';
 import { jobRow } from '../state/applying.ts';
-import { keptRuns } from '../state/reader.ts';
+import { retainedRuns } from '../state/reader.ts';
 import { keys } from '../state/row-keys.ts';
 import type { ExecutionRow, MetaRow, RunRow } from '../state/rows.ts';
 import type { State } from '../state/state.ts';
 import type { StatusRow } from '../state/status-row.ts';
-import { isWanted } from '../state/told.ts';
-import type { Picture } from './picture.ts';
+import { hasSubscribers } from '../state/told.ts';
+import type { LeaderCache } from './picture.ts';
 
 /** Younger attempts are ignored; most end before this. */
-const LOOKED_AT_MS = 4_000;
+const MIN_AGE_MS = 4_000;
 const MINUTE_MS = 60_000;
 const USUAL_MS_MIN = 10 * MINUTE_MS;
 const USUAL_FACTOR = 3;
 const RUNS_MAX = 10;
 const RUNS_MIN = 3;
 /** Maximum runs examined, since failures lie between the successes. */
-const LOOKS_MAX = 30;
+const EXAMINED_MAX = 30;
 /** Maximum runs read per call, since reading blocks the thread. Later calls handle the rest. */
 const READ_MAX = 50;
 
@@ -44,17 +44,17 @@ const NEVER: Limit = { beganMs: 0, limitMs: Number.POSITIVE_INFINITY };
 export class SlowRuns {
   /** By run id, while the run has an open execution. */
   #limits = new Map<string, Limit>();
-  #wishes: MetaRow['wishes'];
+  #subscriptions: MetaRow['wishes'];
 
-  find(state: State, { open, roster }: Pick<Picture, 'open' | 'roster'>, nowMs: number): readonly SlowRun[] {
+  find(state: State, { open, roster }: Pick<LeaderCache, 'open' | 'roster'>, nowMs: number): readonly SlowRun[] {
     // The subscriptions have changed, so other runs may matter now.
-    if (this.#wishes !== state.meta.wishes) this.#limits.clear();
-    this.#wishes = state.meta.wishes;
+    if (this.#subscriptions !== state.meta.wishes) this.#limits.clear();
+    this.#subscriptions = state.meta.wishes;
     const limits = new Map<string, Limit>();
     const slow: SlowRun[] = [];
     let reads = 0;
     for (const [execution, { assignedMs, node }] of open) {
-      if (nowMs - assignedMs < LOOKED_AT_MS || roster.isSilent(node)) continue;
+      if (nowMs - assignedMs < MIN_AGE_MS || roster.isSilent(node)) continue;
       const run = parseExecutionId(execution)?.run;
       if (run === undefined || limits.has(run)) continue;
       let limit = this.#limits.get(run);
@@ -74,9 +74,9 @@ export class SlowRuns {
 function limitOf(state: State, id: string, nowMs: number): Limit {
   const [uid, key] = partsOfRun(id);
   const job = jobRow(state, uid)?.job;
-  if (job === undefined || !isWanted(state, job, 'slow')) return NEVER;
+  if (job === undefined || !hasSubscribers(state, job, 'slow')) return NEVER;
   const run = state.get<RunRow>(keys.run(uid, key));
-  const beganMs = run && beginOf(state, run);
+  const beganMs = run && firstAssignedMs(state, run);
   if (beganMs === undefined || run?.isSlow === true) return NEVER;
   const ownMs = job.notify?.slowerThanMs;
   if (ownMs !== undefined) return { beganMs, limitMs: ownMs };
@@ -85,12 +85,12 @@ function limitOf(state: State, id: string, nowMs: number): Limit {
 
 function usualMs(state: State, uid: string, job: Job): number {
   const times: number[] = [];
-  let looks = 0;
-  for (const { run } of keptRuns(state, uid, state.get<StatusRow>(keys.status(uid)) as StatusRow)) {
-    const beganMs = run?.state === 'succeeded' ? beginOf(state, run) : undefined;
+  let examined = 0;
+  for (const { run } of retainedRuns(state, uid, state.get<StatusRow>(keys.status(uid)) as StatusRow)) {
+    const beganMs = run?.state === 'succeeded' ? firstAssignedMs(state, run) : undefined;
     if (run !== undefined && beganMs !== undefined) times.push((run.finishedMs ?? beganMs) - beganMs);
-    looks += 1;
-    if (times.length === RUNS_MAX || looks === LOOKS_MAX) break;
+    examined += 1;
+    if (times.length === RUNS_MAX || examined === EXAMINED_MAX) break;
   }
   if (times.length < RUNS_MIN) return Number.POSITIVE_INFINITY;
   const usual = Math.max(USUAL_MS_MIN, USUAL_FACTOR * Math.max(...times), (timeLimitMs(job) ?? 0) / 2);
@@ -98,6 +98,6 @@ function usualMs(state: State, uid: string, job: Job): number {
 }
 
 /** Returns the run's first assignment time, since start times are recorded only when an attempt finishes. */
-function beginOf(state: State, run: RunRow): number | undefined {
+function firstAssignedMs(state: State, run: RunRow): number | undefined {
   return state.get<ExecutionRow>(keys.execution(...partsOfRun(run.id), 0, 1))?.assignedMs;
 }

@@ -13,12 +13,12 @@ interface Nodes {
 }
 
 /** Cache lifetime: a run with thousands of targets is too expensive to read for every freed slot. */
-const KNOWN_MS = 1_000;
+const CACHE_MS = 1_000;
 
-export class Spread {
+export class TargetSpread {
   readonly #state: State;
   readonly #reservations: Reservations;
-  readonly #known = new Map<string, Nodes>();
+  readonly #cache = new Map<string, Nodes>();
 
   constructor(state: State, reservations: Reservations) {
     this.#state = state;
@@ -33,16 +33,16 @@ export class Spread {
   /** Returns a test for nodes used by the run's other targets, or null while one is being assigned. */
   taken(run: string, ordinal: number, nowMs: number): ((node: string) => boolean) | null {
     if (!this.hasSeveral(run)) return () => false;
-    for (const [other, { untilMs }] of this.#known) if (untilMs <= nowMs) this.#known.delete(other);
-    const taken = this.#known.get(run)?.taken ?? this.#read(run);
+    for (const [other, { untilMs }] of this.#cache) if (untilMs <= nowMs) this.#cache.delete(other);
+    const taken = this.#cache.get(run)?.taken ?? this.#read(run);
     if (taken === null) return null;
-    if (!this.#known.has(run)) this.#known.set(run, { taken, untilMs: nowMs + KNOWN_MS });
+    if (!this.#cache.has(run)) this.#cache.set(run, { taken, untilMs: nowMs + CACHE_MS });
     return (node) => (taken.get(node) ?? ordinal) !== ordinal;
   }
 
   /** Records that a target is being assigned to a node. */
   take(run: string, ordinal: number, node: string): void {
-    this.#known.get(run)?.taken.set(node, ordinal);
+    this.#cache.get(run)?.taken.set(node, ordinal);
   }
 
   #read(run: string): Map<string, number> | null {

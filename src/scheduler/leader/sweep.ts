@@ -3,7 +3,7 @@ import { keys } from '../state/row-keys.ts';
 import type { NodeRow, OpenRow, StateRow, WaitRow } from '../state/rows.ts';
 import type { State } from '../state/state.ts';
 
-export interface Found {
+export interface SweepResult {
   readonly nodes: readonly NodeRow[];
   readonly open: ReadonlyMap<string, OpenRow>;
   readonly waits: ReadonlyMap<string, WaitRow>;
@@ -24,10 +24,10 @@ const FIRST: readonly Range[] = [
 ];
 
 /** Reads due jobs only up to the horizon, since there may be a million. */
-export function scanFound(
+export function sweepRows(
   state: State,
   { isFirst, horizonMs }: { readonly isFirst: boolean; readonly horizonMs: number },
-  done: (error: Error | null, found: Found) => void,
+  done: (error: Error | null, found: SweepResult) => void,
 ): void {
   const nodes: NodeRow[] = [];
   const open = new Map<string, OpenRow>();

@@ -7,20 +7,20 @@ import { causeOfRun, partsOfRun } from '../../jobs/ids.ts';
 import { CAUSE, type Cause } from '../../jobs/run.ts';
 import { keys } from '../state/row-keys.ts';
 import type { WaitRow } from '../state/rows.ts';
-import { Alarms } from './alarms.ts';
-import { JobOrder } from './job-order.ts';
+import { DeadlineQueue } from './alarms.ts';
+import { PriorityOrder } from './job-order.ts';
 
-export class Waiting {
+export class WaitQueue {
   readonly #waits = new Map<string, WaitRow>();
-  readonly #starts = new Alarms();
-  readonly #ends = new Alarms();
+  readonly #starts = new DeadlineQueue();
+  readonly #ends = new DeadlineQueue();
   /** Keys of the waits that are ready, by priority, in arrival order. */
-  readonly #lines = new Map<number, Set<string>>();
+  readonly #queues = new Map<number, Set<string>>();
   /** By job and priority: the queued runs in arrival order, and in priority order if any has a run priority. */
   readonly #ofJobs = new Map<string, Set<string>>();
-  readonly #orders = new Map<string, JobOrder>();
+  readonly #orders = new Map<string, PriorityOrder>();
   /** Queues that have been rotated. Runs must still keep their order within each job. */
-  readonly #turned = new Set<number>();
+  readonly #rotated = new Set<number>();
   /** Waits that start after this time are not ready. */
   #nowMs = 0;
 
@@ -56,15 +56,15 @@ export class Waiting {
   priorities(nowMs: number): number[] {
     this.#nowMs = nowMs;
     for (const key of this.#starts.take(nowMs)) this.#enter(key, this.#get(key));
-    const waiting = [...this.#lines].flatMap(([priority, { size }]) => (size > 0 ? [priority] : []));
+    const waiting = [...this.#queues].flatMap(([priority, { size }]) => (size > 0 ? [priority] : []));
     return waiting.sort((left, right) => right - left);
   }
 
   /** Yields waits oldest first. For a job with run priorities, its best-ranked run takes the turn of its oldest. */
   *line(priority: number): Iterable<WaitRow> {
-    const hasOrders = this.#orders.size > 0 || this.#turned.has(priority);
+    const hasOrders = this.#orders.size > 0 || this.#rotated.has(priority);
     const turns = new Map<string, Iterator<WaitRow>>();
-    for (const key of this.#lines.get(priority) ?? []) {
+    for (const key of this.#queues.get(priority) ?? []) {
       const wait = this.#get(key);
       yield hasOrders && wait.ordinal === null ? this.#next(orderOf(wait), turns) : wait;
     }
@@ -82,14 +82,14 @@ export class Waiting {
 
   /** Moves the first `count` waits of a priority to the back of the queue. */
   postpone(priority: number, count: number): void {
-    const line = this.#lines.get(priority) ?? new Set();
-    this.#turned.add(priority);
+    const queue = this.#queues.get(priority) ?? new Set();
+    this.#rotated.add(priority);
     let left = count;
-    for (const key of line) {
+    for (const key of queue) {
       if (left <= 0) return;
       left -= 1;
-      line.delete(key);
-      line.add(key);
+      queue.delete(key);
+      queue.add(key);
     }
   }
 
@@ -109,8 +109,8 @@ export class Waiting {
     this.#waits.clear();
     this.#ofJobs.clear();
     this.#orders.clear();
-    this.#turned.clear();
-    this.#lines.clear();
+    this.#rotated.clear();
+    this.#queues.clear();
     this.#starts.clear();
     this.#ends.clear();
     // A new leader loads waits in key order; passing them through the start deadlines sorts them.
@@ -118,7 +118,7 @@ export class Waiting {
   }
 
   #enter(key: string, wait: WaitRow): void {
-    this.#line(wait.run).add(key);
+    this.#queueOf(wait.run).add(key);
     if (wait.ordinal !== null) return;
     const name = orderOf(wait);
     const own = this.#ofJobs.get(name) ?? new Set();
@@ -126,13 +126,13 @@ export class Waiting {
     const order = this.#orders.get(name);
     if (order !== undefined) order.add(wait);
     else if (wait.priority !== undefined)
-      this.#orders.set(name, new JobOrder([...own].map((other) => this.#get(other))));
+      this.#orders.set(name, new PriorityOrder([...own].map((other) => this.#get(other))));
   }
 
   #leave(key: string, wait: WaitRow): void {
-    const line = this.#line(wait.run);
-    if (!line.delete(key)) return;
-    if (line.size === 0) this.#turned.delete(priorityOf(wait.run));
+    const queue = this.#queueOf(wait.run);
+    if (!queue.delete(key)) return;
+    if (queue.size === 0) this.#rotated.delete(priorityOf(wait.run));
     if (wait.ordinal !== null) return;
     const name = orderOf(wait);
     const own = this.#ofJobs.get(name);
@@ -147,11 +147,11 @@ export class Waiting {
     return this.#waits.get(key) as WaitRow;
   }
 
-  #line(run: string): Set<string> {
+  #queueOf(run: string): Set<string> {
     const priority = priorityOf(run);
-    const line = this.#lines.get(priority) ?? new Set();
-    this.#lines.set(priority, line);
-    return line;
+    const queue = this.#queues.get(priority) ?? new Set();
+    this.#queues.set(priority, queue);
+    return queue;
   }
 }
 
@@ -184,7 +184,7 @@ export function priorityOf(run: string): number {
  *
  *   6 6 6 6 5   6 6 6 6 5   6 6 6 6 5   6 6 6 6 5   6 6 6 6 1
  */
-export class Turns {
+export class PriorityTurns {
   /** By priority: how many times in a row it was preferred to lower ones. */
   readonly #preferred = new Map<number, number>();
 

@@ -25,7 +25,7 @@ import { closeChain, reopenChain, undecided } from './chain.ts';
 import type { Leader } from './leader.ts';
 import type { Schedules } from './schedules.ts';
 
-export interface ZoneRenewalOptions {
+export interface ReplannerOptions {
   readonly state: State;
   readonly schedules: Schedules;
   readonly leader: Pick<Leader, 'nowMs' | 'propose' | 'after' | 'inTurn'>;
@@ -38,7 +38,7 @@ const PAUSE_MS = 25;
 /** Time for a page's proposals to be applied. */
 const APPLIED_MS = 250;
 /** Maximum retries per page. Jobs that are far behind fire first, and are planned with the new data then. */
-const LOOKS_MAX = 20;
+const PAGE_RETRIES_MAX = 20;
 
 interface Planned {
   readonly row: JobRow;
@@ -50,9 +50,9 @@ interface Page {
   readonly nextFrom: string | null;
 }
 
-export class ZoneRenewal {
-  readonly #options: ZoneRenewalOptions;
-  #isAtWork = false;
+export class Replanner {
+  readonly #options: ReplannerOptions;
+  #isScanning = false;
   /** False if only calendars have changed. */
   #hasNewZones = false;
   /** The calendar change number at the start of the scan; undefined if none, or if a job was not replanned. */
@@ -63,13 +63,13 @@ export class ZoneRenewal {
   /** Jobs on the current page that are already counted in `#moved`. */
   readonly #counted = new Set<string>();
 
-  constructor(options: ZoneRenewalOptions) {
+  constructor(options: ReplannerOptions) {
     this.#options = options;
   }
 
   /** Resets on a leadership change. */
   restart(): void {
-    this.#isAtWork = false;
+    this.#isScanning = false;
   }
 
   /** Called after each sweep. */
@@ -78,59 +78,59 @@ export class ZoneRenewal {
     const { version } = schedules.zones;
     const { zoneVersion, cluster, calendarsChanged, calendarsPlanned } = state.meta;
     const isPlanned = zoneVersion === version && calendarsChanged === calendarsPlanned;
-    if (this.#isAtWork || isPlanned || cluster === '' || !isAtLevel(state, 7)) return;
+    if (this.#isScanning || isPlanned || cluster === '' || !isAtLevel(state, 7)) return;
     this.#calendars = undefined;
     if (zoneVersion !== undefined && isNewerData(zoneVersion, version)) {
       log.warn(
         `jobs were planned with time zone data ${zoneVersion}, but this leader has ${version}: jobs in zones whose rules changed ` +
           'may run at a different hour. Update tzdata or Node on this server',
       );
-      return this.#noteVersion();
+      return this.#recordVersion();
     }
-    this.#isAtWork = true;
+    this.#isScanning = true;
     this.#hasNewZones = zoneVersion !== version;
     this.#calendars = calendarsChanged;
     this.#moved = 0;
-    this.#lookAt('job/', 0);
+    this.#scanPage('job/', 0);
   }
 
-  #lookAt(from: string, looks: number): void {
+  #scanPage(from: string, retries: number): void {
     const { state, schedules, leader } = this.#options;
-    if (looks === 0) this.#counted.clear();
+    if (retries === 0) this.#counted.clear();
     let take = (): void => {};
     // The callback is dropped if leadership changes during the read.
     const inTurn = leader.inTurn(() => take());
     readPage(state, schedules, from, (error, page) => {
       take = () => {
         if (error !== null) throw new CodedError('storage-failed', `the state could not be read: ${error.message}`);
-        this.#take(page, from, looks);
+        this.#take(page, from, retries);
       };
       inTurn();
     });
   }
 
-  #take({ jobs, nextFrom }: Page, from: string, looks: number): void {
+  #take({ jobs, nextFrom }: Page, from: string, retries: number): void {
     const { schedules, leader, state } = this.#options;
     const moved = jobs.flatMap(({ row, status }) => {
-      const isPlannedAnew = isOutdated(state, row.exceptions);
-      if (!isPlannedAnew && !this.#hasNewZones) return [];
+      const hasOldCalendar = isOutdated(state, row.exceptions);
+      if (!hasOldCalendar && !this.#hasNewZones) return [];
       const source = undecided(schedules, row, status);
       // The last time has already run but lies in the future by the new data, so a new generation would run it again.
       if (source.cursorMs > leader.nowMs) {
-        if (isPlannedAnew) this.#calendars = undefined;
+        if (hasOldCalendar) this.#calendars = undefined;
         return [];
       }
       const nextMs = nextDue(source);
-      return nextMs === status.nextMs && !isPlannedAnew ? [] : [{ row, fromMs: status.nextMs, toMs: nextMs }];
+      return nextMs === status.nextMs && !hasOldCalendar ? [] : [{ row, fromMs: status.nextMs, toMs: nextMs }];
     });
-    if (moved.length > 0 && looks < LOOKS_MAX) {
+    if (moved.length > 0 && retries < PAGE_RETRIES_MAX) {
       for (const job of moved) this.#count(job);
       this.#plan(moved.map(({ row }) => row.uid));
-      leader.after(APPLIED_MS, () => this.#lookAt(from, looks + 1));
+      leader.after(APPLIED_MS, () => this.#scanPage(from, retries + 1));
       return;
     }
     if (moved.some(({ row }) => isOutdated(state, row.exceptions))) this.#calendars = undefined;
-    if (nextFrom !== null) leader.after(PAUSE_MS, () => this.#lookAt(nextFrom, 0));
+    if (nextFrom !== null) leader.after(PAUSE_MS, () => this.#scanPage(nextFrom, 0));
     else this.#end();
   }
 
@@ -171,17 +171,17 @@ export class ZoneRenewal {
 
   #end(): void {
     const { state, schedules, log } = this.#options;
-    this.#isAtWork = false;
+    this.#isScanning = false;
     const { zoneVersion } = state.meta;
     const { version } = schedules.zones;
     const jobs = `${this.#moved} ${this.#moved === 1 ? 'job' : 'jobs'}`;
     if (zoneVersion === version) log.debug('calendars changed: the jobs that use them were replanned');
     else if (this.#moved > 0) log.info(`time zone data ${version}: ${jobs} replanned, ${this.#example}`);
     else if (zoneVersion !== undefined) log.info(`time zone data ${version} replaces ${zoneVersion}: no job moved`);
-    this.#noteVersion();
+    this.#recordVersion();
   }
 
-  #noteVersion(): void {
+  #recordVersion(): void {
     const { schedules, leader } = this.#options;
     const calendars = this.#calendars === undefined ? {} : { calendars: this.#calendars };
     const { version } = schedules.zones;

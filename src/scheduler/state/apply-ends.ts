@@ -3,50 +3,50 @@ import { noSuch } from '../../base/errors.ts';
 import type { ExecutionOutcome } from '../../jobs/execution.ts';
 import type { FireReason } from '../../jobs/fire.ts';
 import { parseRunId, partsOfRun } from '../../jobs/ids.ts';
-import { isOneAtATime, standsInLine } from '../../jobs/job.ts';
+import { forbidsOverlap, queuesAllRuns } from '../../jobs/job.ts';
 import { RUN_TARGETS_MAX } from '../../jobs/placement.ts';
-import { CAUSE, isFinished, judgeRun, type RunState } from '../../jobs/run.ts';
-import { fits } from '../../jobs/starts-by.ts';
-import { giveBack } from './apply-limits.ts';
-import { createRun, endWait, lookForPlace, releaseQueued, waitAgain } from './apply-runs.ts';
-import { type Applied, type Applying, jobRow, patchRun, refused, runRow, statusRow } from './applying.ts';
-import { arrive } from './arrivals.ts';
+import { CAUSE, finalRunState, isFinished, type RunState } from '../../jobs/run.ts';
+import { satisfiesOutcome } from '../../jobs/starts-by.ts';
+import { releaseUnits } from './apply-limits.ts';
+import { createRun, endWait, releaseQueued, resumeWait, startWaiting } from './apply-runs.ts';
+import { type Applied, type ApplyContext, jobRow, patchRun, refused, runRow, statusRow } from './applying.ts';
+import { recordParentEnd } from './arrivals.ts';
 import { countInBatch } from './batches.ts';
 import { startedBy } from './children.ts';
-import { countChild, leaveTrigger, mayStartChild, workOffTriggers } from './children-left.ts';
+import { countChild, deferChildren, drainTriggers, mayStartChild } from './children-left.ts';
 import type { Command } from './command.ts';
-import { endDelay, putOff } from './delayed-runs.ts';
+import { endDelay, postponeRun } from './delayed-runs.ts';
 import { listAsEnded, recordOutcome } from './ended-run.ts';
 import { isAtLevel } from './feature-level.ts';
-import { saysStatus } from './job-status.ts';
-import { isLarge, LOOKED_AT_MAX, lastOfTarget } from './large-run.ts';
-import { canWaitBeside, LEFT_OUT_LATER } from './left-out.ts';
-import { isAnyInTheWay } from './long-waits.ts';
+import { affectsStatus } from './job-status.ts';
+import { ATTEMPTS_PER_ENTRY_MAX, isLarge, lastOfTarget } from './large-run.ts';
+import { canWaitForFreeNodes, SKIPPED_NODES_PENDING } from './left-out.ts';
+import { hasBlockingRun } from './long-waits.ts';
 import { isEventWaiting } from './overlaps.ts';
-import { addPromises } from './promises.ts';
+import { addDeadlines } from './promises.ts';
 import { contain, quarantineOf } from './quarantine.ts';
 import { finishedRun, jobView, runView } from './reader.ts';
 import { removeJob } from './remove-job.ts';
-import { isHeld } from './restore-rows.ts';
+import { isRestoring } from './restore-rows.ts';
 import { RESTORED } from './restored.ts';
 import { keys } from './row-keys.ts';
 import type { JobRow, RunRow } from './rows.ts';
-import { freeKey } from './run-keys.ts';
-import { isAnyDueInLine, leaveLine } from './run-lines.ts';
+import { releaseKey } from './run-keys.ts';
+import { hasDueRunQueued, leaveQueue } from './run-lines.ts';
 import type { State } from './state.ts';
-import type { Arrival, StatusRow } from './status-row.ts';
-import { tellEnd, tellMiss } from './tell.ts';
+import type { ParentRunEnd, StatusRow } from './status-row.ts';
+import { notifyEnd, notifyMiss } from './tell.ts';
 import { decideTrigger, recordTrigger } from './triggers.ts';
 import { dropVersions } from './versions.ts';
 
 /** Maximum runs that `concurrency: replace` cancels per entry. The new run waits for any others to end. */
 const REPLACED_MAX = 100;
-const UNKNOWN = { outcome: 'missed', reason: RESTORED } as const;
+const MISSED_BY_RESTORE = { outcome: 'missed', reason: RESTORED } as const;
 const COUNTED_ELSEWHERE: ReadonlySet<ExecutionOutcome | 'left-out'> = new Set(['succeeded', 'cancelled', 'left-out']);
 
 /** Records that one target has made its final attempt (`last`) and stores the run. The last target ends the run. */
 export function settleTarget(
-  applying: Applying,
+  applying: ApplyContext,
   before: RunRow,
   outcome: ExecutionOutcome | 'left-out',
   last: RunRow['judgedBy'],
@@ -65,35 +65,36 @@ export function settleTarget(
   if (run.openTargets > 0) applying.state.put(keys.run(...partsOfRun(run.id)), run);
   else if (!run.hasStarted && run.succeeded === 0 && run.cancelled === 0)
     endRun(applying, run, 'missed', outcome === 'refused' ? 'window-passed' : 'no-target');
-  else endRun(applying, run, judgeRun(run), '');
+  else endRun(applying, run, finalRunState(run), '');
 }
 
-export function endRun(applying: Applying, before: RunRow, end: RunState, reason: FireReason): void {
+export function endRun(applying: ApplyContext, before: RunRow, end: RunState, reason: FireReason): void {
   const { state, index, events, loggedMs } = applying;
   const { id } = before;
   const [uid, key] = partsOfRun(id);
   const run = { ...before, state: end, reason, finishedMs: loggedMs };
   state.put(keys.run(uid, key), run);
-  giveBack(state, run.holds);
-  freeKey(applying, run);
+  releaseUnits(state, run.holds);
+  releaseKey(applying, run);
   countInBatch(applying, run);
   recordOutcome(applying, uid, run);
   const job = jobRow(state, uid) as JobRow;
   const status = listAsEnded(applying, job, run);
-  if (status.queued !== null && mayBegin(applying, job, status)) releaseQueued(applying, job, status.queued);
-  const next = leaveLine(state, run);
-  if (next !== undefined) takeTurn(applying, job, next);
-  tellEnd(applying, job, run);
+  if (status.queued !== null && mayStartQueued(applying, job, status)) releaseQueued(applying, job, status.queued);
+  const next = leaveQueue(state, run);
+  if (next !== undefined) startNextInQueue(applying, job, next);
+  notifyEnd(applying, job, run);
   // Keep the entry cheap: a large run is left out of the event, and waiting clients read its rows instead.
-  const isKept = isAtLevel(state, 9) && !job.job.ephemeral && (isLarge(run) || status.children.length > LOOKED_AT_MAX);
+  const isKept =
+    isAtLevel(state, 9) && !job.job.ephemeral && (isLarge(run) || status.children.length > ATTEMPTS_PER_ENTRY_MAX);
   const finished = isKept ? null : finishedRun(state, uid, run);
   events.push({ type: 'run-ended', run: id, job: job.job.name, state: end, reason, finished });
-  if (!fits(isAtLevel(state, 9) ? 'ended' : 'succeeded', end)) return;
+  if (!satisfiesOutcome(isAtLevel(state, 9) ? 'ended' : 'succeeded', end)) return;
   // A trial run with an overridden command has not done the work that child jobs depend on.
-  if (isAtLevel(state, 8) && !saysStatus(state, run)) return;
+  if (isAtLevel(state, 8) && !affectsStatus(state, run)) return;
   const ended = { job: job.job.name, run: id, state: end, atMs: loggedMs };
   const children = run.isStopped === true ? [] : startChildren(applying, ended, startedBy(state, uid));
-  if (children.length > 0) leaveTrigger(applying, ended, children);
+  if (children.length > 0) deferChildren(applying, ended, children);
   if (end !== 'succeeded' || !job.job.ephemeral) return;
   // No audit row records this deletion, so audit retention would never drop the versions.
   if (job.generation > 1) dropVersions(state, job.job.name, index);
@@ -101,30 +102,34 @@ export function endRun(applying: Applying, before: RunRow, end: RunState, reason
 }
 
 /** Starts a serial queue's next run. One queued before a restore may have run already, so it counts as overdue. */
-export function takeTurn(applying: Applying, job: JobRow, next: RunRow): void {
+export function startNextInQueue(applying: ApplyContext, job: JobRow, next: RunRow): void {
   const { state, loggedMs } = applying;
   const { restored } = state.meta;
   const { linedUpMs = next.createdMs } = next;
   // Expire the wait immediately, so that the runs behind it proceed if its nodes are still down.
-  if (next.state === 'pending') waitAgain(applying, next.id, loggedMs);
-  else if (isHeld(state)) putOff(applying, next, loggedMs);
-  else if (restored !== undefined && linedUpMs <= restored.untilMs) putOff(applying, next, restored.untilMs);
-  else lookForPlace(applying, job, endDelay(applying, next));
+  if (next.state === 'pending') resumeWait(applying, next.id, loggedMs);
+  else if (isRestoring(state)) postponeRun(applying, next, loggedMs);
+  else if (restored !== undefined && linedUpMs <= restored.untilMs) postponeRun(applying, next, restored.untilMs);
+  else startWaiting(applying, job, endDelay(applying, next));
 }
 
 /** Releases the queued run if all other runs of its job are in a long wait, since they may not end soon. */
-export function passLongWaits(applying: Applying, row: JobRow): void {
+export function overtakeLongWaits(applying: ApplyContext, row: JobRow): void {
   const { state } = applying;
   const { queued } = statusRow(state, row.uid);
   const isQueued = ({ id }: RunRow) => id === `${row.uid}-${queued}`;
-  if (queued !== null && !isAnyInTheWay(state, row.uid, isQueued)) releaseQueued(applying, row, queued);
+  if (queued !== null && !hasBlockingRun(state, row.uid, isQueued)) releaseQueued(applying, row, queued);
 }
 
 /** Whether the queued run may start: no other run is active, only backfills are, or the job now allows overlap. */
-function mayBegin({ state }: Applying, { uid, job }: JobRow, { openRuns, backfills, queued }: StatusRow): boolean {
+function mayStartQueued(
+  { state }: ApplyContext,
+  { uid, job }: JobRow,
+  { openRuns, backfills, queued }: StatusRow,
+): boolean {
   const others = openRuns - 1;
-  if (others === 0 || (isAtLevel(state, 6) && (others === backfills || !isOneAtATime(job)))) return true;
-  return isAtLevel(state, 9) && !isAnyInTheWay(state, uid, (run) => isBackfill(run) || run.id === `${uid}-${queued}`);
+  if (others === 0 || (isAtLevel(state, 6) && (others === backfills || !forbidsOverlap(job)))) return true;
+  return isAtLevel(state, 9) && !hasBlockingRun(state, uid, (run) => isBackfill(run) || run.id === `${uid}-${queued}`);
 }
 
 function isBackfill({ cause }: RunRow): boolean {
@@ -133,8 +138,8 @@ function isBackfill({ cause }: RunRow): boolean {
 
 /** Starts as many children as the entry's budget allows, and returns the rest. */
 function startChildren(
-  applying: Applying,
-  ended: Arrival,
+  applying: ApplyContext,
+  ended: ParentRunEnd,
   children: readonly string[],
   isRestored = false,
 ): readonly string[] {
@@ -150,37 +155,43 @@ function startChildren(
 }
 
 /** Starts deferred children. If the parent ended before a restore they may have run, and are recorded as missed. */
-export function startChildrenLeft(applying: Applying): void {
+export function startDeferredChildren(applying: ApplyContext): void {
   const restoredMs = applying.state.meta.restored?.untilMs ?? 0;
-  workOffTriggers(applying, ({ ended, children }) => startChildren(applying, ended, children, ended.atMs < restoredMs));
+  drainTriggers(applying, ({ ended, children }) => startChildren(applying, ended, children, ended.atMs < restoredMs));
   applying.events.push({ type: 'children-started' });
 }
 
-function startChild(applying: Applying, child: JobRow, ended: Arrival, isRestored: boolean): void {
+function startChild(applying: ApplyContext, child: JobRow, ended: ParentRunEnd, isRestored: boolean): void {
   const { state } = applying;
   const { uid } = child;
   countChild(applying, child);
-  const parents = arrive(applying, child, ended);
+  const parents = recordParentEnd(applying, child, ended);
   if (parents === null) return;
   const isQuarantined = quarantineOf(state, uid) !== null;
-  if (isAtLevel(state, 9) && !isQuarantined) passLongWaits(applying, child);
-  const isMet = !isQuarantined && isInTheWay(state, child, statusRow(state, uid));
-  const isBeside = isMet && canWaitBeside(state, child);
-  const decision = isRestored ? UNKNOWN : decideTrigger(applying, child, isMet && !isBeside);
+  if (isAtLevel(state, 9) && !isQuarantined) overtakeLongWaits(applying, child);
+  const overlaps = !isQuarantined && isBlockedByOverlap(state, child, statusRow(state, uid));
+  const skipsBusyNodes = overlaps && canWaitForFreeNodes(state, child);
+  const decision = isRestored ? MISSED_BY_RESTORE : decideTrigger(applying, child, overlaps && !skipsBusyNodes);
   const origin = { cause: CAUSE.parent, key: ended.run, scheduledAtMs: null } as const;
   if (isAtLevel(state, 7)) {
     const triggeredMs = recordTrigger(applying, child, decision);
     const fire = { ...decision, lastMs: triggeredMs, count: 1 };
-    addPromises(applying, child, fire);
-    if (decision.outcome === 'missed') tellMiss(applying, child, fire);
+    addDeadlines(applying, child, fire);
+    if (decision.outcome === 'missed') notifyMiss(applying, child, fire);
     if (decision.outcome !== 'open') return;
-    const run = createRun(applying, child, { ...origin, triggeredMs }, [], !isBeside && makeWay(applying, child));
+    const run = createRun(
+      applying,
+      child,
+      { ...origin, triggeredMs },
+      [],
+      !skipsBusyNodes && prepareExclusiveRun(applying, child),
+    );
     patchRun(state, ...partsOfRun(run), {
       ...(isAtLevel(state, 9) ? { parents } : {}),
-      ...(isBeside ? { leftOut: LEFT_OUT_LATER } : {}),
+      ...(skipsBusyNodes ? { leftOut: SKIPPED_NODES_PENDING } : {}),
     });
   } else if (decision.outcome === 'open') {
-    createRun(applying, child, origin, [], makeWay(applying, child));
+    createRun(applying, child, origin, [], prepareExclusiveRun(applying, child));
   } else if (decision.outcome === 'missed') {
     const run = createRun(applying, child, origin, []);
     endWait(applying, run, null);
@@ -189,25 +200,29 @@ function startChild(applying: Applying, child: JobRow, ended: Arrival, isRestore
 }
 
 /** Whether a due run is skipped because of active runs. Backfills cause no skip: the due run waits for them. */
-export function isInTheWay(state: State, { uid, job }: JobRow, { openRuns, backfills, queued }: StatusRow): boolean {
-  if (standsInLine(job)) return isAnyDueInLine(state, uid);
+export function isBlockedByOverlap(
+  state: State,
+  { uid, job }: JobRow,
+  { openRuns, backfills, queued }: StatusRow,
+): boolean {
+  if (queuesAllRuns(job)) return hasDueRunQueued(state, uid);
   if (job.concurrency === 'queue') return queued !== null;
   if (job.concurrency !== 'forbid' || openRuns === backfills) return false;
-  return !isAtLevel(state, 9) || isAnyInTheWay(state, uid, isBackfill);
+  return !isAtLevel(state, 9) || hasBlockingRun(state, uid, isBackfill);
 }
 
 /** Whether `concurrency: forbid` rejects an event that arrives now. */
 export function isForbidden(state: State, row: JobRow): boolean {
   if (row.job.concurrency !== 'forbid') return false;
-  return isInTheWay(state, row, statusRow(state, row.uid)) || isEventWaiting(state, row.uid);
+  return isBlockedByOverlap(state, row, statusRow(state, row.uid)) || isEventWaiting(state, row.uid);
 }
 
 /** Cancels active runs under `concurrency: replace`. Returns true if the new run must wait for runs to end. */
-export function makeWay(applying: Applying, { uid, job }: JobRow): boolean {
+export function prepareExclusiveRun(applying: ApplyContext, { uid, job }: JobRow): boolean {
   const { state } = applying;
   if (job.concurrency === 'replace') {
     const { queued, openHead } = statusRow(state, uid);
-    if (queued !== null) stopOpen(applying, state.get<RunRow>(keys.run(uid, queued)) as RunRow);
+    if (queued !== null) cancelActiveRun(applying, state.get<RunRow>(keys.run(uid, queued)) as RunRow);
     let key = openHead;
     let targets = 0;
     for (let stopped = 0; key !== null && stopped < REPLACED_MAX && targets < RUN_TARGETS_MAX; stopped += 1) {
@@ -215,17 +230,17 @@ export function makeWay(applying: Applying, { uid, job }: JobRow): boolean {
       if (run === undefined) break;
       if (isAtLevel(state, 9)) targets += run.targets;
       key = run.older;
-      if (run.cause !== CAUSE.backfill) stopOpen(applying, run);
+      if (run.cause !== CAUSE.backfill) cancelActiveRun(applying, run);
     }
   }
-  if (!isOneAtATime(job) || statusRow(state, uid).openRuns === 0) return false;
-  return !isAtLevel(state, 9) || isAnyInTheWay(state, uid, () => false);
+  if (!forbidsOverlap(job) || statusRow(state, uid).openRuns === 0) return false;
+  return !isAtLevel(state, 9) || hasBlockingRun(state, uid, () => false);
 }
 
 /**
  * Cancels a run: waits end immediately, running attempts are signalled, and no retries or children follow. Idempotent.
  */
-export function stopOpen(applying: Applying, before: RunRow): void {
+export function cancelActiveRun(applying: ApplyContext, before: RunRow): void {
   if (isFinished(before.state) || before.isStopped === true) return;
   const { state, events } = applying;
   const isDelayed = before.state === 'delayed';
@@ -248,14 +263,14 @@ export function stopOpen(applying: Applying, before: RunRow): void {
   }
 }
 
-export function stopRun(applying: Applying, { run: id }: Extract<Command, { type: 'stop-run' }>): Applied {
+export function stopRun(applying: ApplyContext, { run: id }: Extract<Command, { type: 'stop-run' }>): Applied {
   const { state } = applying;
   const uid = parseRunId(id)?.uid;
   const job = uid === undefined ? undefined : jobRow(state, uid);
   const run = job && state.get<RunRow>(keys.run(...partsOfRun(id)));
   if (job === undefined || run === undefined) return refused('not-found', noSuch('run', id));
   const { by } = applying.signature;
-  stopOpen(applying, by === undefined ? run : { ...run, stoppedBy: by });
+  cancelActiveRun(applying, by === undefined ? run : { ...run, stoppedBy: by });
   return {
     result: { type: 'run', job: jobView(state, job), run: runView(runRow(state, id)) },
     answer: { type: 'run', run: id },

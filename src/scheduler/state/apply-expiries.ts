@@ -2,54 +2,58 @@
 import type { RefusalReason } from '../../jobs/execution.ts';
 import type { FireReason } from '../../jobs/fire.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
-import { isCandidate, isOnAll } from '../../jobs/placement.ts';
-import { wantedNodes } from '../../jobs/run.ts';
+import { isCandidate, runsOnAllNodes } from '../../jobs/placement.ts';
+import { placementKey } from '../../jobs/run.ts';
 import { hasUnits } from '../../jobs/shared-limit.ts';
-import { endRun, settleTarget, takeTurn } from './apply-ends.ts';
-import { endWait, knownWait, waitAgain } from './apply-runs.ts';
-import { type Applying, jobOfRun, jobRow, patchRun, runRow } from './applying.ts';
-import { lacksParents } from './arrivals.ts';
+import { endRun, settleTarget, startNextInQueue } from './apply-ends.ts';
+import { endWait, findWait, resumeWait } from './apply-runs.ts';
+import { type ApplyContext, jobOfRun, jobRow, patchRun, runRow } from './applying.ts';
+import { awaitsParents } from './arrivals.ts';
 import { isAtLevel } from './feature-level.ts';
-import { holdOf, pausesNow } from './held-runs.ts';
+import { activePauses, deferringPause } from './held-runs.ts';
 import { wouldOverlap } from './overlaps.ts';
 import { RESTORED } from './restored.ts';
 import { keys } from './row-keys.ts';
 import type { ExecutionRow, JobRow, NodeRow, RunRow, WaitRow } from './rows.ts';
-import { isAnyBehind, passTurn } from './run-lines.ts';
-import { isScarce } from './spare-room.ts';
-import { LONG_WAIT_MS, lookUntil, retryUntilMs } from './start-by.ts';
+import { hasRunsBehind, passTurn } from './run-lines.ts';
+import { isDiskScarce } from './spare-room.ts';
+import { LONG_WAIT_MS, retryUntilMs, waitDeadlines } from './start-by.ts';
 import type { State } from './state.ts';
 
 /** Time allowed for assigning a target to a node that has just reconnected. */
-const BACK_MS = 1_000;
+const RECONNECT_GRACE_MS = 1_000;
 /**
  * Refusal reasons of a departing node. Its target moves to another node or is skipped, and does not count as a failure.
  */
-export const GOING: ReadonlySet<string> = new Set(['draining', 'node-gone', 'storage-low'] satisfies RefusalReason[]);
+export const DEPARTURE_REASONS: ReadonlySet<string> = new Set([
+  'draining',
+  'node-gone',
+  'storage-low',
+] satisfies RefusalReason[]);
 
 /** Handles a wait whose deadline has passed according to the leader. */
-export function expireWait(applying: Applying, run: string, ordinal: number | null, isRestored = false): void {
-  const waiting = knownWait(applying, run, ordinal);
+export function expireWait(applying: ApplyContext, run: string, ordinal: number | null, isRestored = false): void {
+  const waiting = findWait(applying, run, ordinal);
   if (waiting === undefined || (waiting.untilMs > applying.loggedMs && !isRestored)) return;
-  if (isRestored || !waitsOn(applying, waiting)) giveUp(applying, waiting, isRestored);
+  if (isRestored || !extendWait(applying, waiting)) abandonWait(applying, waiting, isRestored);
 }
 
-export function giveUp(applying: Applying, waiting: WaitRow, isRestored = false): void {
+export function abandonWait(applying: ApplyContext, waiting: WaitRow, isRestored = false): void {
   const { run, ordinal } = waiting;
   endWait(applying, run, ordinal);
   const { state } = applying;
   const row = runRow(state, run);
   const target = ordinal === null ? undefined : ([ordinal, waiting.attempt - 1] as const);
-  if (ordinal === null) endRun(applying, row, 'missed', isRestored ? RESTORED : whyMissed(state, row));
+  if (ordinal === null) endRun(applying, row, 'missed', isRestored ? RESTORED : missReason(state, row));
   else if (isRestored) settleTarget(applying, row, 'lost', target);
-  else settleTarget(applying, row, isLeftOut(applying, waiting) ? 'left-out' : 'failed', target);
+  else settleTarget(applying, row, isSkippedTarget(applying, waiting) ? 'left-out' : 'failed', target);
 }
 
-function whyMissed(state: State, run: RunRow): FireReason {
-  if (isScarce(state)) return 'shed';
+function missReason(state: State, run: RunRow): FireReason {
+  if (isDiskScarce(state)) return 'shed';
   const { id, lack } = run;
   const row = jobRow(state, partsOfRun(id)[0]);
-  if (row !== undefined && lacksParents(state, row, run)) return 'parents';
+  if (row !== undefined && awaitsParents(state, row, run)) return 'parents';
   if (wouldOverlap(state, id)) return 'overlap';
   const limits = row?.job.limits ?? null;
   if (!hasUnits(state.limits, limits, state.meta.loggedMs)) return 'limit';
@@ -59,10 +63,10 @@ function whyMissed(state: State, run: RunRow): FireReason {
 }
 
 /** Extends the wait if possible. Returns false if it has expired. */
-function waitsOn(applying: Applying, waiting: WaitRow): boolean {
+function extendWait(applying: ApplyContext, waiting: WaitRow): boolean {
   const { state, events } = applying;
   const { run, ordinal } = waiting;
-  const later = isAtLevel(state, 9) ? laterWait(applying, waiting) : null;
+  const later = isAtLevel(state, 9) ? extendedWait(applying, waiting) : null;
   if (later === null) return false;
   state.put(keys.wait(run, ordinal), later);
   if (ordinal === null) patchRun(state, ...partsOfRun(run), { startByMs: later.endMs ?? later.untilMs });
@@ -71,51 +75,54 @@ function waitsOn(applying: Applying, waiting: WaitRow): boolean {
 }
 
 /** Returns the extended wait if the run was paused or its node is busy or may return; null if the wait has expired. */
-function laterWait(applying: Applying, { wasHeld, ...waiting }: WaitRow): WaitRow | null {
+function extendedWait(applying: ApplyContext, { wasHeld, ...waiting }: WaitRow): WaitRow | null {
   const { state, loggedMs } = applying;
   const { run, endMs = 0 } = waiting;
-  if (isHeldNow(applying, run)) return { ...waiting, untilMs: loggedMs + LONG_WAIT_MS, wasHeld: true };
+  if (isDeferredByPause(applying, run)) return { ...waiting, untilMs: loggedMs + LONG_WAIT_MS, wasHeld: true };
   if (wasHeld === true) {
     const job = jobRow(state, partsOfRun(run)[0]) as JobRow;
-    return { ...waiting, ...lookUntil(applying, waiting, retryUntilMs(applying, job, runRow(state, run), loggedMs)) };
+    return {
+      ...waiting,
+      ...waitDeadlines(applying, waiting, retryUntilMs(applying, job, runRow(state, run), loggedMs)),
+    };
   }
-  if (waiting.ordinal === null && endMs > loggedMs) return passOn(applying, waiting, endMs);
-  const isOver = endMs <= loggedMs || !isNodeThere(state, waiting);
-  return isOver ? null : { ...waiting, ...lookUntil(applying, waiting, endMs) };
+  if (waiting.ordinal === null && endMs > loggedMs) return yieldQueueTurn(applying, waiting, endMs);
+  const isOver = endMs <= loggedMs || !mayNodeTakeTarget(state, waiting);
+  return isOver ? null : { ...waiting, ...waitDeadlines(applying, waiting, endMs) };
 }
 
 /** If no node can take the run at the head of a serial queue, lets a later run that needs other nodes go first. */
-function passOn(applying: Applying, waiting: WaitRow, endMs: number): WaitRow {
+function yieldQueueTurn(applying: ApplyContext, waiting: WaitRow, endMs: number): WaitRow {
   const { state } = applying;
   const run = runRow(state, waiting.run);
   const [uid, key] = partsOfRun(run.id);
   const job = jobRow(state, uid) as JobRow;
   if (waiting.isBehind === true || run.line === undefined) return { ...waiting, untilMs: endMs };
   const { matching = 1, drained = 0, incapable = 0 } = run.lack ?? {};
-  const isStuck = matching <= drained + incapable && isAnyBehind(state, run);
-  const next = isStuck ? passTurn(applying, run, ({ change }) => wantedNodes(change, job.job)) : undefined;
-  if (next === undefined) return { ...waiting, ...lookUntil(applying, waiting, endMs) };
+  const isStuck = matching <= drained + incapable && hasRunsBehind(state, run);
+  const next = isStuck ? passTurn(applying, run, ({ change }) => placementKey(change, job.job)) : undefined;
+  if (next === undefined) return { ...waiting, ...waitDeadlines(applying, waiting, endMs) };
   patchRun(state, uid, key, { reason: 'overlap' });
-  if (next.state === 'pending') waitAgain(applying, next.id);
-  else takeTurn(applying, job, next);
+  if (next.state === 'pending') resumeWait(applying, next.id);
+  else startNextInQueue(applying, job, next);
   return { ...waiting, untilMs: endMs, isBehind: true };
 }
 
 /**
  * Whether a pause defers the run. Pauses never extend `start_within`, because the run is useless after that deadline.
  */
-function isHeldNow({ state, loggedMs }: Applying, run: string): boolean {
+function isDeferredByPause({ state, loggedMs }: ApplyContext, run: string): boolean {
   const [uid] = partsOfRun(run);
   if (jobRow(state, uid)?.job.startWithinMs !== null) return false;
-  return holdOf(state, run, pausesNow(state, uid, loggedMs)) !== null;
+  return deferringPause(state, run, activePauses(state, uid, loggedMs)) !== null;
 }
 
 /** Whether the node may still take its target. A retry waits for an absent node unless other runs are queued. */
-function isNodeThere(state: State, waiting: WaitRow): boolean {
+function mayNodeTakeTarget(state: State, waiting: WaitRow): boolean {
   const last = lastAttempt(state, waiting);
   const node = last && state.get<NodeRow>(keys.node(last.node));
-  const mayReturn = waiting.tries > 0 && !isAnyBehind(state, runRow(state, waiting.run));
-  return node !== undefined && (mayReturn || !isNoTarget(state, waiting, last as ExecutionRow, node));
+  const mayReturn = waiting.tries > 0 && !hasRunsBehind(state, runRow(state, waiting.run));
+  return node !== undefined && (mayReturn || !isIneligible(state, waiting, last as ExecutionRow, node));
 }
 
 /**
@@ -123,20 +130,23 @@ function isNodeThere(state: State, waiting: WaitRow): boolean {
  * drained (as in an upgrade) and did not return in time: a moment later it would not have been a target. A node that
  * returned but had no free slot fails.
  */
-function isLeftOut({ state, loggedMs }: Applying, waiting: WaitRow): boolean {
+function isSkippedTarget({ state, loggedMs }: ApplyContext, waiting: WaitRow): boolean {
   const last = lastAttempt(state, waiting);
   const job = jobOfRun(state, waiting.run);
   if (waiting.tries > 0 || last === undefined || job === undefined) return false;
-  if (!isOnAll(job, state.meta.settings.defaultTargets)) return false;
+  if (!runsOnAllNodes(job, state.meta.settings.defaultTargets)) return false;
   const node = state.get<NodeRow>(keys.node(last.node));
-  if (node === undefined || isNoTarget(state, waiting, last, node)) return true;
-  return node.session !== last.session && loggedMs - (node.openedMs ?? 0) < BACK_MS;
+  if (node === undefined || isIneligible(state, waiting, last, node)) return true;
+  return node.session !== last.session && loggedMs - (node.openedMs ?? 0) < RECONNECT_GRACE_MS;
 }
 
-function isNoTarget(state: State, { run }: WaitRow, last: ExecutionRow, node: NodeRow): boolean {
+function isIneligible(state: State, { run }: WaitRow, last: ExecutionRow, node: NodeRow): boolean {
   const job = jobOfRun(state, run);
   if (!node.isOpen || node.isDrained === true || job === undefined) return true;
-  return !isCandidate(node, job, state.meta.featureLevel) || (node.session === last.session && GOING.has(last.reason));
+  return (
+    !isCandidate(node, job, state.meta.featureLevel) ||
+    (node.session === last.session && DEPARTURE_REASONS.has(last.reason))
+  );
 }
 
 function lastAttempt(state: State, { run, ordinal, attempt }: WaitRow): ExecutionRow | undefined {

@@ -2,13 +2,13 @@
 import { CATCH_UP_WINDOW_MS } from '../../jobs/catch-up.ts';
 import { type Finish, mayHaveStarted, NODE_STOPPED } from '../../jobs/execution.ts';
 import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
-import { isOnAll } from '../../jobs/placement.ts';
+import { runsOnAllNodes } from '../../jobs/placement.ts';
 import { decideRetry, RETRIES_MADE_MAX } from '../../jobs/retry.ts';
 import { CAUSE } from '../../jobs/run.ts';
 import { settleTarget } from './apply-ends.ts';
-import { GOING } from './apply-expiries.ts';
-import { wait } from './apply-runs.ts';
-import { type Applying, jobRow, patchStatus, runRow, statusRow } from './applying.ts';
+import { DEPARTURE_REASONS } from './apply-expiries.ts';
+import { addWait } from './apply-runs.ts';
+import { type ApplyContext, jobRow, patchStatus, runRow, statusRow } from './applying.ts';
 import { isAtLevel } from './feature-level.ts';
 import { resolveFire } from './fires.ts';
 import { endOrphan } from './held-units.ts';
@@ -17,11 +17,11 @@ import { watchWait } from './promises.ts';
 import { RESTORED } from './restored.ts';
 import { keys } from './row-keys.ts';
 import type { ExecutionRow, JobRow, RunRow } from './rows.ts';
-import { lookUntil, RESTART_MS, retryUntilMs } from './start-by.ts';
+import { RESTART_MS, retryUntilMs, waitDeadlines } from './start-by.ts';
 import type { State } from './state.ts';
-import { ledgerTimeOf } from './triggers.ts';
+import { fireTimeOf } from './triggers.ts';
 
-export function finishExecution(applying: Applying, reported: Finish): void {
+export function finishExecution(applying: ApplyContext, reported: Finish): void {
   const { state, events, loggedMs } = applying;
   const parts = parseExecutionId(reported.execution);
   if (parts === undefined) return lateFinish(applying, reported.execution);
@@ -34,7 +34,7 @@ export function finishExecution(applying: Applying, reported: Finish): void {
     return lateFinish(applying, reported.execution);
 
   const before = runRow(state, parts.run);
-  const finish = judged(state, before, reported);
+  const finish = reclassifyFinish(state, before, reported);
   state.put(key, {
     ...row,
     state: finish.outcome,
@@ -66,8 +66,8 @@ export function finishExecution(applying: Applying, reported: Finish): void {
   });
   if (hasStarted && job.isProcessed === true && job.job.processors !== null) processOutput(applying, job, run, key);
   if (hasStarted) {
-    if (!isEndedOnPurpose(state, run, finish)) countOutcome(state, uid, finish);
-    const ledgerMs = ledgerTimeOf(run);
+    if (!wasCancelled(state, run, finish)) countOutcome(state, uid, finish);
+    const ledgerMs = fireTimeOf(run);
     if (ledgerMs !== null) resolveFire(applying, uid, ledgerMs, { outcome: 'ran', reason: '', latenessMs });
   }
 
@@ -78,23 +78,23 @@ export function finishExecution(applying: Applying, reported: Finish): void {
   const retry = retryAfter(state, job, finish, reported, Math.max(1, tries));
   if (retry.type === 'none') return settleTarget(applying, run, finish.outcome, target);
   const isRetry = retry.type === 'retry';
-  const fromMs = loggedMs + (isRetry ? retry.delayMs : placeAgainDelayMs(parts.attempt - tries));
+  const fromMs = loggedMs + (isRetry ? retry.delayMs : reassignBackoffMs(parts.attempt - tries));
   // A retry gets a new start deadline; a refused attempt keeps its existing one.
-  const untilMs = isRetry ? retryUntilMs(applying, job, run, fromMs) : restUntilMs(applying, run, row);
+  const untilMs = isRetry ? retryUntilMs(applying, job, run, fromMs) : reassignDeadlineMs(applying, run, row);
   if (untilMs === null) return settleTarget(applying, run, 'refused', target);
   state.put(keys.run(uid, runKey), run);
   // In an all-nodes run, each target is pinned to its node.
-  const isOnEach =
-    finish.outcome !== 'lost' && isOnAll({ ...job.job, ...run.change }, state.meta.settings.defaultTargets);
-  const isForNode = isOnEach || (isRetry && retry.node === 'same');
-  const isGoing = isForNode && tries === 0 && GOING.has(finish.reason) && !isAtLevel(state, 9);
-  wait(applying, {
+  const runsOnEveryNode =
+    finish.outcome !== 'lost' && runsOnAllNodes({ ...job.job, ...run.change }, state.meta.settings.defaultTargets);
+  const isPinned = runsOnEveryNode || (isRetry && retry.node === 'same');
+  const isDeparting = isPinned && tries === 0 && DEPARTURE_REASONS.has(finish.reason) && !isAtLevel(state, 9);
+  addWait(applying, {
     run: parts.run,
     ordinal: parts.ordinal,
     fromMs,
-    ...(isGoing ? { untilMs: Math.min(untilMs, loggedMs + RESTART_MS) } : lookUntil(applying, parts, untilMs)),
-    node: isForNode ? row.node : null,
-    ...(isRetry && retry.node === 'other' && !isForNode ? { avoid: row.node } : {}),
+    ...(isDeparting ? { untilMs: Math.min(untilMs, loggedMs + RESTART_MS) } : waitDeadlines(applying, parts, untilMs)),
+    node: isPinned ? row.node : null,
+    ...(isRetry && retry.node === 'other' && !isPinned ? { avoid: row.node } : {}),
     attempt: parts.attempt + 1,
     tries,
   });
@@ -105,7 +105,7 @@ export function finishExecution(applying: Applying, reported: Finish): void {
  * A stopping node kills its executions and reports them as lost, for leaders below feature level 9. They are known to
  * be dead, so they count as failed, or as cancelled if the run was being cancelled.
  */
-function judged(state: State, { isStopped }: RunRow, reported: Finish): Finish {
+function reclassifyFinish(state: State, { isStopped }: RunRow, reported: Finish): Finish {
   if (reported.outcome !== 'lost' || reported.reason !== NODE_STOPPED || !isAtLevel(state, 9)) return reported;
   return { ...reported, outcome: isStopped === true ? 'cancelled' : 'failed' };
 }
@@ -123,26 +123,26 @@ function retryAfter(state: State, { job }: JobRow, finish: Finish, reported: Fin
 }
 
 /** Returns the start deadline for reassigning a refused attempt, or null if it has passed. */
-function restUntilMs(applying: Applying, run: RunRow, { tries, startByMs }: ExecutionRow): number | null {
+function reassignDeadlineMs(applying: ApplyContext, run: RunRow, { tries, startByMs }: ExecutionRow): number | null {
   const { loggedMs } = applying;
   // A target that waited for its node to return gets the run's full deadline back.
   const untilMs = tries > 0 ? startByMs : Math.max(startByMs, run.startByMs);
   if (untilMs > loggedMs) return untilMs;
-  return tries === 0 && isCaughtUp(applying, run) ? loggedMs + run.startByMs - run.createdMs : null;
+  return tries === 0 && wouldCatchUp(applying, run) ? loggedMs + run.startByMs - run.createdMs : null;
 }
 
 /**
  * Whether catch-up would start this run if it had not been assigned yet. If so, an order that arrived too late (no
  * leader, or a partitioned node) gets a new deadline. See docs/internals/decisions/0020.
  */
-function isCaughtUp({ state, loggedMs }: Applying, { id, cause, scheduledAtMs, createdMs }: RunRow): boolean {
+function wouldCatchUp({ state, loggedMs }: ApplyContext, { id, cause, scheduledAtMs, createdMs }: RunRow): boolean {
   const dueMs = cause === CAUSE.backfill ? createdMs : (scheduledAtMs ?? createdMs);
   if (loggedMs - dueMs <= CATCH_UP_WINDOW_MS) return true;
   const { cursorMs, nextMs } = statusRow(state, partsOfRun(id)[0]);
   return scheduledAtMs === cursorMs && (nextMs === null || nextMs > loggedMs);
 }
 
-function isEndedOnPurpose(state: State, run: RunRow, { outcome }: Finish): boolean {
+function wasCancelled(state: State, run: RunRow, { outcome }: Finish): boolean {
   return outcome === 'cancelled' && run.isStopped === true && isAtLevel(state, 4);
 }
 
@@ -156,13 +156,13 @@ function countOutcome(state: State, uid: string, finish: Finish): void {
   }
 }
 
-function lateFinish(applying: Applying, execution: string): void {
+function lateFinish(applying: ApplyContext, execution: string): void {
   const { state, events } = applying;
   state.meta = { ...state.meta, lateFinishes: state.meta.lateFinishes + 1 };
   events.push({ type: 'late-finish', execution });
 }
 
 /** Exponential backoff, so that a node that refuses everything does not flood the log. */
-function placeAgainDelayMs(refusals: number): number {
+function reassignBackoffMs(refusals: number): number {
   return Math.min(10_000, 50 * 2 ** Math.min(8, Math.max(0, refusals - 1)));
 }

@@ -2,29 +2,29 @@
 
 import type { FireReason } from '../../jobs/fire.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
-import { isOneAtATime } from '../../jobs/job.ts';
-import { heldUntilMs, isOver, pausesOf } from '../../jobs/pause.ts';
-import { CAUSE, isAskedFor } from '../../jobs/run.ts';
-import { isInTheWay, makeWay, passLongWaits } from './apply-ends.ts';
-import { giveUp } from './apply-expiries.ts';
-import { createRun, noteLack } from './apply-runs.ts';
-import { type Applying, jobRow, moveDue, patchRun, patchStatus, statusRow } from './applying.ts';
-import { needsOf } from './arrivals.ts';
+import { forbidsOverlap } from '../../jobs/job.ts';
+import { hasPauseEnded, pausedThroughMs, pausesOf } from '../../jobs/pause.ts';
+import { CAUSE, isRequestedCause } from '../../jobs/run.ts';
+import { isBlockedByOverlap, overtakeLongWaits, prepareExclusiveRun } from './apply-ends.ts';
+import { abandonWait } from './apply-expiries.ts';
+import { createRun, recordNodeShortage } from './apply-runs.ts';
+import { type ApplyContext, jobRow, moveDue, patchRun, patchStatus, statusRow } from './applying.ts';
+import { parentFieldsOf } from './arrivals.ts';
 import type { FireItem } from './command.ts';
 import { isAtLevel } from './feature-level.ts';
 import { appendFire, type NewFire } from './fires.ts';
-import { placeBeside } from './left-out.ts';
-import { longWaits, runsThatWaitLong } from './long-waits.ts';
-import { countRun, isSpent } from './max-runs.ts';
-import { addPromises } from './promises.ts';
+import { placeOnFreeNodes } from './left-out.ts';
+import { longWaitingRuns, longWaits } from './long-waits.ts';
+import { countRun, hasReachedMaxRuns } from './max-runs.ts';
+import { addDeadlines } from './promises.ts';
 import { RESTORED } from './restored.ts';
 import type { JobRow } from './rows.ts';
-import { isScarce } from './spare-room.ts';
+import { isDiskScarce } from './spare-room.ts';
 import type { State } from './state.ts';
 import type { StatusRow } from './status-row.ts';
-import { tellMiss } from './tell.ts';
+import { notifyMiss } from './tell.ts';
 
-export function applyFireItem(applying: Applying, item: FireItem): void {
+export function applyFireItem(applying: ApplyContext, item: FireItem): void {
   const { state, events } = applying;
   const row = jobRow(state, item.uid);
   if (row === undefined) return;
@@ -33,10 +33,10 @@ export function applyFireItem(applying: Applying, item: FireItem): void {
     events.push({ type: 'due-moved', uid: item.uid, nextMs: before.nextMs });
     return;
   }
-  if (item.plan === 'run' && before.openRuns > 0 && !isPaused(state, row, before, item)) endLongWaits(applying, row);
+  if (item.plan === 'run' && before.openRuns > 0 && !isPaused(state, row, before, item)) expireLongWaits(applying, row);
   const status = statusRow(state, item.uid);
-  const nextMs = isSpent(row.job, status) ? null : item.nextMs;
-  const isPauseOver = status.paused !== null && isOver(status.paused, item.lastMs);
+  const nextMs = hasReachedMaxRuns(row.job, status) ? null : item.nextMs;
+  const isPauseOver = status.paused !== null && hasPauseEnded(status.paused, item.lastMs);
   patchStatus(state, item.uid, {
     cursorMs: item.lastMs,
     nextMs,
@@ -46,23 +46,23 @@ export function applyFireItem(applying: Applying, item: FireItem): void {
 
   // A delayed run checks for overlap when its delay ends.
   const isDelayed = item.beginsMs !== undefined;
-  const isMet = !isDelayed && isInTheWay(state, row, status);
-  const beside = item.plan === 'run' && isMet ? placeBeside(state, row, item.targets) : null;
-  const fire = decideFire(applying, item, whySkipped(applying, item, row, status, isMet && beside === null));
+  const overlaps = !isDelayed && isBlockedByOverlap(state, row, status);
+  const freeNodes = item.plan === 'run' && overlaps ? placeOnFreeNodes(state, row, item.targets) : null;
+  const fire = decideFire(applying, item, whySkipped(applying, item, row, status, overlaps && freeNodes === null));
   appendFire(applying, item.uid, row.generation, fire);
-  addPromises(applying, row, fire, item.succeedByMs);
+  addDeadlines(applying, row, fire, item.succeedByMs);
   if (fire.outcome === 'open') {
-    const isQueued = !isDelayed && beside === null && makeWay(applying, row);
+    const isQueued = !isDelayed && freeNodes === null && prepareExclusiveRun(applying, row);
     const begins = item.beginsMs === undefined ? {} : { beginsMs: item.beginsMs };
     const origin = { cause: CAUSE.schedule, key: item.firstMs, scheduledAtMs: item.firstMs, ...begins } as const;
-    const needs = item.dayStartMs === undefined ? null : needsOf(state, row, item.dayStartMs);
-    const targets = needs?.needsSinceMs === undefined ? (beside?.targets ?? item.targets) : [];
+    const needs = item.dayStartMs === undefined ? null : parentFieldsOf(state, row, item.dayStartMs);
+    const targets = needs?.needsSinceMs === undefined ? (freeNodes?.targets ?? item.targets) : [];
     const run = createRun(applying, row, origin, targets, isQueued);
-    if (beside !== null) patchRun(state, ...partsOfRun(run), { leftOut: beside.leftOut });
+    if (freeNodes !== null) patchRun(state, ...partsOfRun(run), { leftOut: freeNodes.leftOut });
     if (needs !== null) patchRun(state, ...partsOfRun(run), needs);
-    noteLack(state, run, item.lack);
+    recordNodeShortage(state, run, item.lack);
     countRun(applying, row);
-  } else if (fire.outcome === 'missed') tellMiss(applying, row, fire);
+  } else if (fire.outcome === 'missed') notifyMiss(applying, row, fire);
   events.push({
     type: 'fired',
     uid: item.uid,
@@ -77,16 +77,16 @@ export function applyFireItem(applying: Applying, item: FireItem): void {
  * For jobs that forbid overlap: expires long waits so that they do not block this scheduled time. Normally the leader
  * has just expired them, unless it is new or the schedule has changed.
  */
-function endLongWaits(applying: Applying, row: JobRow): void {
+function expireLongWaits(applying: ApplyContext, row: JobRow): void {
   const { state } = applying;
-  if (!isAtLevel(state, 9) || !isOneAtATime(row.job) || row.job.concurrency === 'replace') return;
-  for (const run of runsThatWaitLong(state, row.uid)) {
-    if (isAskedFor(run.cause)) continue;
+  if (!isAtLevel(state, 9) || !forbidsOverlap(row.job) || row.job.concurrency === 'replace') return;
+  for (const run of longWaitingRuns(state, row.uid)) {
+    if (isRequestedCause(run.cause)) continue;
     // Dropping the waiting target could make the run succeed, which would delete the job in the middle of this entry.
     if (row.job.ephemeral && run.state === 'running') continue;
-    for (const waiting of longWaits(state, run)) giveUp(applying, waiting);
+    for (const waiting of longWaits(state, run)) abandonWait(applying, waiting);
   }
-  passLongWaits(applying, row);
+  overtakeLongWaits(applying, row);
 }
 
 function continuesChain(item: FireItem, status: StatusRow): boolean {
@@ -103,24 +103,24 @@ function continuesChain(item: FireItem, status: StatusRow): boolean {
 
 /** A pause may have been committed since the leader planned the fire. */
 function isPaused(state: State, { job }: JobRow, { paused }: StatusRow, { firstMs }: FireItem): boolean {
-  return heldUntilMs(pausesOf(job, paused, state.pauses)) >= firstMs;
+  return pausedThroughMs(pausesOf(job, paused, state.pauses)) >= firstMs;
 }
 
 function whySkipped(
-  { state }: Applying,
+  { state }: ApplyContext,
   item: FireItem,
   row: JobRow,
   status: StatusRow,
   isOverlap: boolean,
 ): FireReason {
   // A plan may contain more runs than `max_runs` still allows.
-  if (isSpent(row.job, status)) return 'expired';
+  if (hasReachedMaxRuns(row.job, status)) return 'expired';
   if (isPaused(state, row, status, item)) return 'paused';
   return isOverlap ? 'overlap' : '';
 }
 
 /** Overrides the leader's plan where the committed state requires it: restores, late skips and load shedding. */
-function decideFire(applying: Applying, item: FireItem, skipReason: FireReason): NewFire {
+function decideFire(applying: ApplyContext, item: FireItem, skipReason: FireReason): NewFire {
   const { firstMs, lastMs, count } = item;
   const at = { firstMs, lastMs, count };
   // The old cluster may have run it before the restore, so it must not run again.
@@ -129,7 +129,7 @@ function decideFire(applying: Applying, item: FireItem, skipReason: FireReason):
   if (item.plan !== 'run') return { ...at, outcome: item.plan, reason: item.reason };
   if (skipReason !== '') return { ...at, outcome: 'skipped', reason: skipReason };
   const { waits, settings } = applying.state.meta;
-  if (isScarce(applying.state) || (item.targets.length === 0 && waits >= settings.pendingRunsMax))
+  if (isDiskScarce(applying.state) || (item.targets.length === 0 && waits >= settings.pendingRunsMax))
     return { ...at, outcome: 'missed', reason: 'shed' };
   return { ...at, outcome: 'open', reason: '' };
 }

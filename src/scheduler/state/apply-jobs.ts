@@ -3,18 +3,18 @@ import { noSuch } from '../../base/errors.ts';
 import { isSameJson } from '../../base/same-json.ts';
 import { uidOf } from '../../jobs/ids.ts';
 import { fullJob, type Job, jobOfAllLevels, shortJob } from '../../jobs/job.ts';
-import { readingIn } from '../../jobs/reading.ts';
+import { scheduleSettingsOf } from '../../jobs/reading.ts';
 import { unknownLimit } from '../../jobs/shared-limit.ts';
-import { startsBy } from '../../jobs/starts-by.ts';
+import { triggersOf } from '../../jobs/starts-by.ts';
 import { applyFireItem } from './apply-fires.ts';
 import { runOnCreate } from './apply-run-job.ts';
 import {
   type Applied,
-  type Applying,
+  type ApplyContext,
   jobNamed,
   jobRow,
+  markSubjectsChanged,
   moveDue,
-  noteSubjects,
   patchStatus,
   refused,
   StaleCommand,
@@ -22,16 +22,16 @@ import {
 } from './applying.ts';
 import { tooManyBootJobs } from './boot-jobs.ts';
 import { countCalendars, isOutdated, unknownCalendar } from './calendars.ts';
-import { adoptOrphans, attachToParent, detachFromParent, ringAbove } from './children.ts';
+import { adoptOrphans, attachToParent, detachFromParent, findDependencyCycle } from './children.ts';
 import type { Closing, Command, JobPut, Opening } from './command.ts';
 import { isAtLevel } from './feature-level.ts';
 import type { JobResult, Refusal } from './intent.ts';
-import { isSpent } from './max-runs.ts';
-import { type PutLevel, putLevel } from './put-level.ts';
+import { hasReachedMaxRuns } from './max-runs.ts';
+import { type LevelFlags, levelFlags } from './put-level.ts';
 import { contain, failedRequest, refusedByQuarantine } from './quarantine.ts';
 import { jobView } from './reader.ts';
 import { removeJob } from './remove-job.ts';
-import { hasRoomToWait, tooManyDelayed, tooManyWait } from './room-to-wait.ts';
+import { hasWaitCapacity, tooManyDelayed, tooManyWaiting } from './room-to-wait.ts';
 import { keys } from './row-keys.ts';
 import type { FireRow, JobRow, NameRow } from './rows.ts';
 import type { State } from './state.ts';
@@ -43,7 +43,7 @@ import type { JobView } from './views.ts';
 /** Maximum children per job, since its status row lists them all. */
 export const CHILDREN_MAX = 1_000;
 
-export function putJob(applying: Applying, command: Extract<Command, { type: 'put-job' }>): Applied {
+export function putJob(applying: ApplyContext, command: Extract<Command, { type: 'put-job' }>): Applied {
   const put = putOne(applying, command, { place: 0, scope: command.request.scope, mayStay: false });
   if (put.type === 'refused') return { result: put, answer: put };
   const { uid, job } = put.job;
@@ -55,14 +55,14 @@ export function putJob(applying: Applying, command: Extract<Command, { type: 'pu
 }
 
 /** Each job succeeds or fails independently. */
-export function putJobs(applying: Applying, command: Extract<Command, { type: 'put-jobs' }>): Applied {
+export function putJobs(applying: ApplyContext, command: Extract<Command, { type: 'put-jobs' }>): Applied {
   const { scope } = command.request;
   /** Names of deferred jobs. Their children, and later puts of the same name, must be deferred too. */
   const later = new Set<string>();
-  const jobs = command.puts.map((put, place): JobResult => {
+  const jobs = command.puts.map((put, position): JobResult => {
     const { name } = put.job;
-    if (![name, ...startsBy(put.job).parents].some((other) => later.has(other))) {
-      const result = putOfList(applying, put, { place, scope, mayStay: true });
+    if (![name, ...triggersOf(put.job).parents].some((other) => later.has(other))) {
+      const result = putListItem(applying, put, { place: position, scope, mayStay: true });
       if (result.type !== 'later') return result;
     }
     later.add(name);
@@ -74,7 +74,7 @@ export function putJobs(applying: Applying, command: Extract<Command, { type: 'p
   return { result: { type: 'jobs', jobs }, answer: { type: 'jobs', jobs: stored } };
 }
 
-function putOfList(applying: Applying, put: JobPut, context: PutContext): JobResult {
+function putListItem(applying: ApplyContext, put: JobPut, context: PutContext): JobResult {
   const known = jobNamed(applying.state, put.job.name);
   let result: JobResult = { type: 'later' };
   const isApplied = contain(applying, known?.uid, () => {
@@ -91,7 +91,7 @@ function putOfList(applying: Applying, put: JobPut, context: PutContext): JobRes
 /** Whether a put would change nothing. A map with reordered keys counts as a change, which is harmless. */
 export function isUnchanged(state: State, row: JobRow, job: Job, opening: Opening): boolean {
   const { zone, zoneVersion, exceptions } = opening;
-  const can = putLevel(state, job);
+  const can = levelFlags(state, job);
   if ((can.isProcessed && !row.isProcessed) || (can.readsSecrets && !row.readsSecrets)) return false;
   // Since feature level 7 the leader replans jobs itself when time zone data changes.
   if (row.zone !== zone || (row.zoneVersion !== zoneVersion && !isAtLevel(state, 7))) return false;
@@ -109,23 +109,23 @@ interface PutContext {
 }
 
 function putOne(
-  applying: Applying,
+  applying: ApplyContext,
   { job: short, closing, opening, firstRun, expectedIndex }: JobPut,
-  { place, scope, mayStay }: PutContext,
+  { place: position, scope, mayStay }: PutContext,
 ): Exclude<JobResult, { type: 'later' }> {
   const { state, index } = applying;
   const job = fullJob(short);
   const known = state.get<NameRow>(keys.name(job.name));
   const before = known && jobRow(state, known.uid);
-  const stays = mayStay && before !== undefined && isUnchanged(state, before, job, opening);
-  if (!stays && (known?.uid ?? null) !== (closing?.uid ?? null)) throw new StaleCommand();
-  const conflict = changedSince(job.name, before, expectedIndex);
+  const isNoOp = mayStay && before !== undefined && isUnchanged(state, before, job, opening);
+  if (!isNoOp && (known?.uid ?? null) !== (closing?.uid ?? null)) throw new StaleCommand();
+  const conflict = versionConflict(job.name, before, expectedIndex);
   if (conflict !== undefined) return conflict;
   const refusal = parentRefusal(state, job, known?.uid);
   if (refusal !== undefined) return { type: 'refused', code: 'invalid', message: refusal };
-  const lack = stays ? undefined : unknownLimit(state.limits, job.limits);
-  if (lack !== undefined) return { type: 'refused', code: 'invalid', message: lack, field: 'limits' };
-  const calendar = stays ? undefined : unknownCalendar(state, job);
+  const limitError = isNoOp ? undefined : unknownLimit(state.limits, job.limits);
+  if (limitError !== undefined) return { type: 'refused', code: 'invalid', message: limitError, field: 'limits' };
+  const calendar = isNoOp ? undefined : unknownCalendar(state, job);
   if (calendar !== undefined) return { type: 'refused', code: 'invalid', message: calendar, field: 'calendars' };
   const full = tooManyBootJobs(state, job, known?.uid);
   if (full !== undefined) return { type: 'refused', code: 'overloaded', message: full };
@@ -134,19 +134,19 @@ function putOne(
   const isDelayed = firstRun !== null && (job.delayMs ?? 0) > 0;
   const late = isDelayed ? tooManyDelayed(state) : undefined;
   if (late !== undefined) return late;
-  if (firstRun?.length === 0 && !isDelayed && !hasRoomToWait(state)) return tooManyWait(state);
+  if (firstRun?.length === 0 && !isDelayed && !hasWaitCapacity(state)) return tooManyWaiting(state);
 
-  const uid = known?.uid ?? uidOf(place, index);
+  const uid = known?.uid ?? uidOf(position, index);
   if (known === undefined) openJob(applying, uid, job, opening);
-  else if (!stays && closing !== null) reopenJob(applying, uid, job, closing, opening, putLevel(state, job));
+  else if (!isNoOp && closing !== null) reopenJob(applying, uid, job, closing, opening, levelFlags(state, job));
   const row = jobRow(state, uid) as JobRow;
   if (firstRun !== null) runOnCreate(applying, row, { requestId: scope, targets: firstRun });
-  const change = known === undefined ? 'created' : stays ? 'unchanged' : 'changed';
+  const change = known === undefined ? 'created' : isNoOp ? 'unchanged' : 'changed';
   return { type: 'job', job: jobView(state, row), change };
 }
 
 /** Optimistic concurrency check; skipped if `expectedIndex` is undefined. */
-function changedSince(
+function versionConflict(
   name: string,
   before: JobRow | undefined,
   expectedIndex: number | null | undefined,
@@ -161,7 +161,7 @@ function changedSince(
   return { type: 'refused', code: 'changed', message };
 }
 
-export function toggleJob(applying: Applying, command: Extract<Command, { type: 'toggle-job' }>): Applied {
+export function toggleJob(applying: ApplyContext, command: Extract<Command, { type: 'toggle-job' }>): Applied {
   const { state } = applying;
   const name = state.get<NameRow>(keys.name(command.name));
   if (name === undefined) return refused('not-found', noSuch('job', command.name));
@@ -170,7 +170,7 @@ export function toggleJob(applying: Applying, command: Extract<Command, { type: 
   const { job, generation } = row;
   const { disabled = !job.disabled, closing, opening } = command;
   if (closing.generation !== generation) throw new StaleCommand();
-  const conflict = changedSince(command.name, row, command.expectedIndex);
+  const conflict = versionConflict(command.name, row, command.expectedIndex);
   if (conflict !== undefined) return { result: conflict, answer: conflict };
   if (disabled !== job.disabled) reopenJob(applying, name.uid, { ...job, disabled }, closing, opening);
   return {
@@ -179,13 +179,13 @@ export function toggleJob(applying: Applying, command: Extract<Command, { type: 
   };
 }
 
-export function deleteJob(applying: Applying, command: Extract<Command, { type: 'delete-job' }>): Applied {
+export function deleteJob(applying: ApplyContext, command: Extract<Command, { type: 'delete-job' }>): Applied {
   const { state } = applying;
   const name = state.get<NameRow>(keys.name(command.name));
   if (name === undefined) return refused('not-found', noSuch('job', command.name));
   if (name.uid !== command.uid) throw new StaleCommand();
   const row = jobRow(state, name.uid) as JobRow;
-  const changed = changedSince(command.name, row, command.expectedIndex);
+  const changed = versionConflict(command.name, row, command.expectedIndex);
   if (changed !== undefined) return { result: changed, answer: changed };
   const { children, openRuns } = statusRow(state, name.uid);
   // Other jobs would wait for units held by runs that are no longer listed anywhere.
@@ -224,13 +224,13 @@ function deletedView({
 }
 
 /** Records a refusal decided by the leader, provided the job it saw is still current. */
-export function refuse({ state }: Applying, command: Extract<Command, { type: 'refuse' }>): Applied {
+export function refuse({ state }: ApplyContext, command: Extract<Command, { type: 'refuse' }>): Applied {
   const uid = state.get<NameRow>(keys.name(command.name))?.uid ?? null;
   if (uid !== command.uid) throw new StaleCommand();
   return refused('not-found', command.message);
 }
 
-function openJob(applying: Applying, uid: string, job: Job, opening: Opening): void {
+function openJob(applying: ApplyContext, uid: string, job: Job, opening: Opening): void {
   const { state, index, loggedMs, signature } = applying;
   const { fromMs = loggedMs } = opening;
   if (opening.nextMs !== null && opening.nextMs <= fromMs) throw new StaleCommand();
@@ -241,11 +241,11 @@ function openJob(applying: Applying, uid: string, job: Job, opening: Opening): v
     uid,
     job,
     generation: 1,
-    ...readingIn(opening),
+    ...scheduleSettingsOf(opening),
     createdMs: loggedMs,
     modifiedIndex: index,
     openedMs: loggedMs,
-    ...putLevel(state, job),
+    ...levelFlags(state, job),
     ...signature,
   });
   const children = adoptOrphans(applying, job.name);
@@ -253,18 +253,18 @@ function openJob(applying: Applying, uid: string, job: Job, opening: Opening): v
   state.meta = { ...state.meta, jobs: state.meta.jobs + 1, namesIndex: index };
   moveDue(applying, uid, null, opening.nextMs);
   attachToParent(applying, { uid, job });
-  noteSubjects(applying, job);
+  markSubjectsChanged(applying, job);
   countCalendars(state, job, 1);
 }
 
 /** Ends a job's generation and starts the next. Throws `StaleCommand` before changing anything. */
 export function reopenJob(
-  applying: Applying,
+  applying: ApplyContext,
   uid: string,
   job: Job,
   closing: Closing,
   opening: Opening,
-  news: PutLevel = {},
+  flags: LevelFlags = {},
 ): void {
   const { state, index, loggedMs, signature } = applying;
   const before = jobRow(state, uid) as JobRow;
@@ -285,17 +285,17 @@ export function reopenJob(
     state.put(keys.generation(uid, row.generation), {
       type: 'generation',
       schedule: row.job.schedule,
-      ...readingIn(before),
+      ...scheduleSettingsOf(before),
     });
   }
   detachFromParent(applying, row);
   const generation = row.generation + 1;
   state.put(keys.job(uid), {
     ...row,
-    ...news,
+    ...flags,
     job,
     generation,
-    ...readingIn(opening),
+    ...scheduleSettingsOf(opening),
     modifiedIndex: index,
     openedMs: loggedMs,
     ...signature,
@@ -304,19 +304,19 @@ export function reopenJob(
   // Reset the count without `max_runs`, so that a limit set later starts from 0.
   const startedRuns = job.maxRuns === null ? 0 : statusRow(state, uid).startedRuns;
   // The closing may have started the last allowed run.
-  const openingMs = isSpent(job, { startedRuns }) ? null : opening.nextMs;
+  const openingMs = hasReachedMaxRuns(job, { startedRuns }) ? null : opening.nextMs;
   patchStatus(state, uid, { generation, cursorMs: fromMs, nextMs: openingMs, startedRuns });
   moveDue(applying, uid, nextMs, openingMs);
   attachToParent(applying, { uid, job });
-  noteSubjects(applying, row.job);
-  noteSubjects(applying, job);
+  markSubjectsChanged(applying, row.job);
+  markSubjectsChanged(applying, job);
   countCalendars(state, row.job, -1);
   countCalendars(state, job, 1);
 }
 
 /** Returns why the job's parents are invalid, phrased to follow the field name `parent_job`, which the API prepends. */
 function parentRefusal(state: State, job: Job, uid: string | undefined): string | undefined {
-  const { parents } = startsBy(job);
+  const { parents } = triggersOf(job);
   for (const name of parents) {
     const parent = state.get<NameRow>(keys.name(name));
     if (parent === undefined) return 'there is no such job';
@@ -324,5 +324,5 @@ function parentRefusal(state: State, job: Job, uid: string | undefined): string 
     const isOneOfThem = uid !== undefined && siblings.includes(uid);
     if (siblings.length >= CHILDREN_MAX && !isOneOfThem) return `has ${CHILDREN_MAX} children already`;
   }
-  return ringAbove(state, job);
+  return findDependencyCycle(state, job);
 }

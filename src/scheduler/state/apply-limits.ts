@@ -4,15 +4,15 @@ import { isSameJson } from '../../base/same-json.ts';
 import { isJobName } from '../../jobs/ids.ts';
 import type { Job } from '../../jobs/job.ts';
 import { UNITS_MAX } from '../../jobs/run-fields.ts';
-import { type Units, withStarted, withTaken } from '../../jobs/shared-limit.ts';
-import { type Applied, type Applying, refused } from './applying.ts';
+import { type Units, withAttemptsStarted, withUnitsAcquired } from '../../jobs/shared-limit.ts';
+import { type Applied, type ApplyContext, refused } from './applying.ts';
 import type { Command } from './command.ts';
 import { isAtLevel } from './feature-level.ts';
 import type { State } from './state.ts';
 
 const LIMITS_MAX = 100;
 
-export function setLimit({ state }: Applying, change: Extract<Command, { type: 'set-limit' }>): Applied {
+export function setLimit({ state }: ApplyContext, change: Extract<Command, { type: 'set-limit' }>): Applied {
   const { name } = change;
   const known = state.limits.find((limit) => limit.name === name);
   // A new limit with only a rate gets the maximum number of units.
@@ -32,7 +32,7 @@ export function setLimit({ state }: Applying, change: Extract<Command, { type: '
       );
     if (known === undefined && others.length >= LIMITS_MAX)
       return refused('overloaded', `there are ${LIMITS_MAX} limits already: delete one first`);
-    const used = known?.used ?? takeGone(state, name);
+    const used = known?.used ?? takeDeletedUsage(state, name);
     const started = isSameJson(rate, known?.rate) ? known?.started : undefined;
     const rated = rate ? { rate, ...(started === undefined ? {} : { started }) } : {};
     setLimits(state, [...others, { name, units, used, ...rated }]);
@@ -41,17 +41,17 @@ export function setLimit({ state }: Applying, change: Extract<Command, { type: '
 }
 
 /** Counts starting attempts against the job's rate limits. */
-export function noteStart({ state, loggedMs }: Applying, { limits }: Job, attempts = 1): void {
+export function chargeRateLimits({ state, loggedMs }: ApplyContext, { limits }: Job, attempts = 1): void {
   if (limits !== null && state.limits.some(({ rate }) => rate !== undefined))
-    setLimits(state, withStarted(state.limits, limits, loggedMs, attempts));
+    setLimits(state, withAttemptsStarted(state.limits, limits, loggedMs, attempts));
 }
 
 /** Acquires units for a run on `nodes` nodes. The run's row stores them, since the job may change meanwhile. */
-export function takeUnits(applying: Applying, job: Job, nodes: number): { readonly holds?: Units } {
+export function acquireUnits(applying: ApplyContext, job: Job, nodes: number): { readonly holds?: Units } {
   const { state } = applying;
   const { limits } = job;
   if (limits === null) return {};
-  noteStart(applying, job, nodes);
+  chargeRateLimits(applying, job, nodes);
   if (isAtLevel(state, 7)) {
     changeUsed(state, limits, 1);
     return { holds: limits };
@@ -59,27 +59,27 @@ export function takeUnits(applying: Applying, job: Job, nodes: number): { readon
   const holds = Object.fromEntries(
     state.limits.flatMap(({ name }) => (Object.hasOwn(limits, name) ? [[name, limits[name] as number]] : [])),
   );
-  setLimits(state, withTaken(state.limits, holds));
+  setLimits(state, withUnitsAcquired(state.limits, holds));
   return { holds };
 }
 
-export function giveBack(state: State, holds: Units | undefined): void {
+export function releaseUnits(state: State, holds: Units | undefined): void {
   if (holds !== undefined) changeUsed(state, holds, -1);
 }
 
 /** Also tracks usage of deleted limits, or a recreated limit would treat those units as free. */
 function changeUsed(state: State, units: Units, sign: 1 | -1): void {
   const gone = Object.keys(units).filter((name) => state.limits.every((limit) => limit.name !== name));
-  setLimits(state, withTaken(state.limits, units, sign));
+  setLimits(state, withUnitsAcquired(state.limits, units, sign));
   if (gone.length === 0 || !isAtLevel(state, 7)) return;
   const { goneLimits = [] } = state.meta;
-  const news = gone.filter((name) => goneLimits.every((limit) => limit.name !== name));
-  const counted = withTaken([...goneLimits, ...news.map((name) => ({ name, used: 0 }))], units, sign);
+  const added = gone.filter((name) => goneLimits.every((limit) => limit.name !== name));
+  const counted = withUnitsAcquired([...goneLimits, ...added.map((name) => ({ name, used: 0 }))], units, sign);
   state.meta = { ...state.meta, goneLimits: counted.filter(({ used }) => used > 0) };
 }
 
 /** Removes and returns the usage tracked for a deleted limit. */
-function takeGone(state: State, name: string): number {
+function takeDeletedUsage(state: State, name: string): number {
   const { goneLimits } = state.meta;
   const gone = goneLimits?.find((limit) => limit.name === name);
   if (goneLimits === undefined || gone === undefined) return 0;

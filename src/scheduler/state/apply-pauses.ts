@@ -1,7 +1,7 @@
 /** Sets and ends pauses. `chain.ts` applies them to scheduled times. */
 import { noSuch } from '../../base/errors.ts';
-import { isOver, type Label, type Pause, type SharedPause } from '../../jobs/pause.ts';
-import { type Applied, type Applying, jobRow, patchStatus, refused, statusRow } from './applying.ts';
+import { hasPauseEnded, type Label, type Pause, type SharedPause } from '../../jobs/pause.ts';
+import { type Applied, type ApplyContext, jobRow, patchStatus, refused, statusRow } from './applying.ts';
 import type { Command } from './command.ts';
 import type { PauseChange } from './intent.ts';
 import { jobView } from './reader.ts';
@@ -10,28 +10,30 @@ import type { NameRow } from './rows.ts';
 
 const SHARED_MAX = 100;
 /** How long an ended pause is kept. By then every job has recorded the times that it skipped. */
-const KEPT_MS = 3_600_000;
+const ENDED_RETENTION_MS = 3_600_000;
 
-export function setPause(applying: Applying, command: Extract<Command, { type: 'set-pause' }>): Applied {
+export function setPause(applying: ApplyContext, command: Extract<Command, { type: 'set-pause' }>): Applied {
   const { of, pause } = command;
   if (of.type === 'job') return pauseJob(applying, of.name, pause);
   const { state, loggedMs } = applying;
   const label = of.type === 'label' ? of.label : null;
-  const isMeant = (shared: SharedPause): boolean => isSame(shared.label, label);
-  const others = state.pauses.filter((shared) => !isMeant(shared) && !isOver(shared, loggedMs - KEPT_MS));
-  const changed = change(applying, state.pauses.find(isMeant) ?? null, pause);
+  const isTarget = (shared: SharedPause): boolean => isSameLabel(shared.label, label);
+  const others = state.pauses.filter(
+    (shared) => !isTarget(shared) && !hasPauseEnded(shared, loggedMs - ENDED_RETENTION_MS),
+  );
+  const changed = updatedPause(applying, state.pauses.find(isTarget) ?? null, pause);
   if (changed !== null && others.length >= SHARED_MAX)
     return refused('overloaded', `there are ${SHARED_MAX} pauses by label already: end one first`);
   state.meta = { ...state.meta, pauses: changed === null ? others : [...others, { ...changed, label }] };
   return { result: { type: 'pauses', pauses: state.pauses }, answer: { type: 'pauses' } };
 }
 
-function pauseJob(applying: Applying, name: string, pause: PauseChange['pause']): Applied {
+function pauseJob(applying: ApplyContext, name: string, pause: PauseChange['pause']): Applied {
   const { state } = applying;
   const uid = state.get<NameRow>(keys.name(name))?.uid;
   const row = uid === undefined ? undefined : jobRow(state, uid);
   if (row === undefined) return refused('not-found', noSuch('job', name));
-  patchStatus(state, row.uid, { paused: change(applying, statusRow(state, row.uid).paused, pause) });
+  patchStatus(state, row.uid, { paused: updatedPause(applying, statusRow(state, row.uid).paused, pause) });
   return {
     result: { type: 'job', job: jobView(state, row), isNew: false },
     answer: { type: 'job', uid: row.uid, name, isNew: false },
@@ -39,12 +41,16 @@ function pauseJob(applying: Applying, name: string, pause: PauseChange['pause'])
 }
 
 /** Returns the updated pause. An ended pause is kept, because scheduled times within it may not have an outcome yet. */
-function change({ loggedMs, signature }: Applying, before: Pause | null, wanted: PauseChange['pause']): Pause | null {
-  const isOn = before !== null && !isOver(before, loggedMs);
+function updatedPause(
+  { loggedMs, signature }: ApplyContext,
+  before: Pause | null,
+  wanted: PauseChange['pause'],
+): Pause | null {
+  const isOn = before !== null && !hasPauseEnded(before, loggedMs);
   if (wanted !== null) return { ...wanted, sinceMs: isOn ? before.sinceMs : loggedMs, ...signature };
   return isOn ? { ...before, untilMs: loggedMs } : before;
 }
 
-function isSame(left: Label | null, right: Label | null): boolean {
+function isSameLabel(left: Label | null, right: Label | null): boolean {
   return left?.[0] === right?.[0] && left?.[1] === right?.[1];
 }

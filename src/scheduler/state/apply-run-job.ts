@@ -1,31 +1,31 @@
 /** Enqueues requested runs: manual runs, event runs and backfills. */
 import { noSuch } from '../../base/errors.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
-import { neededInputs } from '../../jobs/inputs.ts';
+import { requiredInputs } from '../../jobs/inputs.ts';
 import type { Job } from '../../jobs/job.ts';
-import { mergeRunChange } from '../../jobs/merge-run-change.ts';
+import { mergeRunOverrides } from '../../jobs/merge-run-change.ts';
 import { storedKey } from '../../jobs/repeat-key.ts';
-import { CAUSE, type RunChange } from '../../jobs/run.ts';
-import { type RunTerms, termsFor } from '../../jobs/run-terms.ts';
-import { startsBy } from '../../jobs/starts-by.ts';
-import { isForbidden, makeWay, stopOpen } from './apply-ends.ts';
+import { CAUSE, type RunOverrides } from '../../jobs/run.ts';
+import { type EnqueueOptions, withEnqueueDefaults } from '../../jobs/run-terms.ts';
+import { triggersOf } from '../../jobs/starts-by.ts';
+import { cancelActiveRun, isForbidden, prepareExclusiveRun } from './apply-ends.ts';
 import { createRun } from './apply-runs.ts';
-import { type Applied, type Applying, jobRow, patchRun, refused, runRow, StaleCommand } from './applying.ts';
+import { type Applied, type ApplyContext, jobRow, patchRun, refused, runRow, StaleCommand } from './applying.ts';
 import { addToBatch, newBatch } from './batches.ts';
 import type { Command } from './command.ts';
-import { putOff } from './delayed-runs.ts';
+import { postponeRun } from './delayed-runs.ts';
 import { isAtLevel } from './feature-level.ts';
 import type { EventRun, Refusal, RunOutcome } from './intent.ts';
-import { isInPlace, setApart } from './made-up.ts';
-import { secretsFrom } from './put-level.ts';
+import { isRangeUnchanged, splitForBackfill } from './made-up.ts';
+import { secretsFlag } from './put-level.ts';
 import type { BatchRow } from './queue-rows.ts';
 import { jobView, runView } from './reader.ts';
-import { callOf, dropOldAnswers, keepAnswer, repeatedAnswer } from './requests.ts';
-import { hasRoomToWait, tooManyDelayed, tooManyWait } from './room-to-wait.ts';
+import { callOf, expireResponses, storedResponse, storeResponse } from './requests.ts';
+import { hasWaitCapacity, tooManyDelayed, tooManyWaiting } from './room-to-wait.ts';
 import { keys } from './row-keys.ts';
 import { type JobRow, type NameRow, NEVER_MS, type RunRow } from './rows.ts';
-import { runWithKey, takeKey } from './run-keys.ts';
-import { isBusy, lineOfJob } from './run-lines.ts';
+import { acquireKey, runWithKey } from './run-keys.ts';
+import { isQueueBusy, queueKeyOfJob } from './run-lines.ts';
 import type { RunView } from './views.ts';
 
 type RunJob = Extract<Command, { type: 'run-job' }>;
@@ -35,14 +35,14 @@ type RunJobs = Extract<Command, { type: 'run-jobs' }>;
 const EVENTS_PER_SWEEP = 50;
 
 /** One requested run. */
-interface Asked
+interface RunRequest
   extends Pick<RunJob, 'requestId' | 'targets' | 'change' | 'terms' | 'scheduledAtMs' | 'place' | 'isEvent'> {
   /** The request's scope, if the request contains only this run. */
   readonly scope?: string;
   readonly batch?: string;
 }
 
-export function runJob(applying: Applying, command: RunJob): Applied {
+export function runJob(applying: ApplyContext, command: RunJob): Applied {
   const found = jobToRun(applying, command);
   if ('result' in found) return found;
   const outcome = submitRun(applying, found, { ...command, scope: command.request.scope });
@@ -56,7 +56,7 @@ export function runJob(applying: Applying, command: RunJob): Applied {
 }
 
 /** Each run succeeds or fails independently. */
-export function runJobs(applying: Applying, command: RunJobs): Applied {
+export function runJobs(applying: ApplyContext, command: RunJobs): Applied {
   if (command.events !== undefined) return runEvents(applying, command, command.events);
   const found = jobToRun(applying, command);
   if ('result' in found) return found;
@@ -73,12 +73,12 @@ export function runJobs(applying: Applying, command: RunJobs): Applied {
 }
 
 /** Stops after the first event that is refused as overloaded, so that no later event overtakes it. */
-function runEvents(applying: Applying, command: RunJobs, events: readonly EventRun[]): Applied {
+function runEvents(applying: ApplyContext, command: RunJobs, events: readonly EventRun[]): Applied {
   const found = jobToRun(applying, { ...command, isEvent: true });
   if ('result' in found) return found;
   const runs: RunOutcome[] = [];
   for (const [place, event] of events.entries()) {
-    if (place % EVENTS_PER_SWEEP === EVENTS_PER_SWEEP - 1) dropOldAnswers(applying);
+    if (place % EVENTS_PER_SWEEP === EVENTS_PER_SWEEP - 1) expireResponses(applying);
     const outcome = runEvent(applying, found, event, `${command.request.callId} ${place}`);
     runs.push(outcome);
     if (outcome.type === 'refused' && outcome.code === 'overloaded') break;
@@ -87,15 +87,15 @@ function runEvents(applying: Applying, command: RunJobs, events: readonly EventR
 }
 
 /** Uses the same request row as a `run-job` entry for this event, so duplicates are found across both. */
-function runEvent(applying: Applying, row: JobRow, event: EventRun, callId: string): RunOutcome {
-  const { by, bodyHash: _bodyHash, ...asked } = event;
+function runEvent(applying: ApplyContext, row: JobRow, event: EventRun, callId: string): RunOutcome {
+  const { by, bodyHash: _bodyHash, ...requested } = event;
   const { request } = callOf({ ...event, intent: { type: 'run-job', name: row.job.name } }, callId);
-  const repeated = repeatedAnswer(applying.state, request);
+  const repeated = storedResponse(applying.state, request);
   if (repeated?.type === 'run') return { type: 'run', run: repeated.run, isRepeated: true };
   if (repeated?.type === 'refused') return repeated;
   const signed = { ...applying, signature: by === undefined ? {} : { by } };
-  const outcome = submitRun(signed, row, { ...asked, targets: [], isEvent: true, scope: request.scope });
-  if (outcome.type === 'run') keepAnswer(applying, request, { type: 'run', run: outcome.run.id });
+  const outcome = submitRun(signed, row, { ...requested, targets: [], isEvent: true, scope: request.scope });
+  if (outcome.type === 'run') storeResponse(applying, request, { type: 'run', run: outcome.run.id });
   return outcome;
 }
 
@@ -104,61 +104,65 @@ function appliedRuns(batch: string, runs: readonly RunOutcome[]): Applied {
   return { result: { type: 'runs', batch, runs }, answer: { type: 'runs', batch, runs: kept } };
 }
 
-function jobToRun({ state }: Applying, command: Pick<RunJob, 'name' | 'uid' | 'isEvent'>): JobRow | Applied {
+function jobToRun({ state }: ApplyContext, command: Pick<RunJob, 'name' | 'uid' | 'isEvent'>): JobRow | Applied {
   const name = state.get<NameRow>(keys.name(command.name));
   if (name === undefined) return refused('not-found', noSuch('job', command.name));
   if (name.uid !== command.uid) throw new StaleCommand();
   const row = jobRow(state, name.uid) as JobRow;
-  if (!row.job.disabled || !(command.isEvent === true || startsBy(row.job).isScheduled)) return row;
+  if (!row.job.disabled || !(command.isEvent === true || triggersOf(row.job).isScheduled)) return row;
   const remedy = isAtLevel(state, 6) ? 'enable it first' : 'enable it with toggle';
   return refused('not-found', `job '${command.name}' is disabled: ${remedy}`);
 }
 
-function submitRun(applying: Applying, row: JobRow, asked: Asked): RunOutcome {
+function submitRun(applying: ApplyContext, row: JobRow, requested: RunRequest): RunOutcome {
   const { state, loggedMs } = applying;
-  const { isEvent = false, change, targets, scheduledAtMs } = asked;
+  const { isEvent = false, change, targets, scheduledAtMs } = requested;
   const terms = isEvent
-    ? (asked.terms ?? termsOfEvent(row.job, change))
+    ? (requested.terms ?? optionsForEvent(row.job, change))
     : scheduledAtMs === undefined
-      ? termsOfJob(applying, row.job, asked.terms)
-      : (asked.terms ?? {});
-  const [missing] = change === undefined && !isEvent ? neededInputs(row.job.inputs) : [];
+      ? optionsForJob(applying, row.job, requested.terms)
+      : (requested.terms ?? {});
+  const [missing] = change === undefined && !isEvent ? requiredInputs(row.job.inputs) : [];
   if (missing !== undefined) {
     const message = `job '${row.job.name}' needs a value for its input ${missing}`;
     return { type: 'refused', code: 'invalid', message };
   }
   const beginsMs = terms.atMs ?? loggedMs + (terms.delayMs ?? 0);
   const known = terms.key === undefined ? undefined : runWithKey(applying, row.uid, terms.key);
-  const shared = known && share(applying, known, change, { terms, beginsMs });
+  const shared = known && deduplicate(applying, known, change, { terms, beginsMs });
   if (shared !== undefined && 'type' in shared) return shared;
   // An event that joins an existing run is not a duplicate.
   if (shared !== undefined) return { type: 'run', run: shared, ...(isEvent ? {} : { isRepeated: true }) };
 
-  const { concurrencyKey: line = lineOfJob(row.job) } = terms;
-  const isDelayed = beginsMs > loggedMs || (line !== undefined && isBusy(state, row.uid, line));
+  const { concurrencyKey: line = queueKeyOfJob(row.job) } = terms;
+  const isDelayed = beginsMs > loggedMs || (line !== undefined && isQueueBusy(state, row.uid, line));
   const full = isDelayed || terms.keyForMs !== undefined ? tooManyDelayed(state) : undefined;
   if (full !== undefined) return full;
-  if (!isDelayed && targets.length === 0 && !hasRoomToWait(state)) return tooManyWait(state);
-  const isMeeting = isEvent && !isDelayed;
-  if (isMeeting && isForbidden(state, row))
+  if (!isDelayed && targets.length === 0 && !hasWaitCapacity(state)) return tooManyWaiting(state);
+  const checksOverlap = isEvent && !isDelayed;
+  if (checksOverlap && isForbidden(state, row))
     return { type: 'refused', code: 'conflict', message: overlapMessage(row.job) };
-  const isQueued = isMeeting && row.job.concurrency === 'replace' && makeWay(applying, row);
+  const isQueued = checksOverlap && row.job.concurrency === 'replace' && prepareExclusiveRun(applying, row);
   // Cancel last, so that a refused request cancels nothing.
-  if (terms.onSameKey === 'replace' && known !== undefined && 'type' in known) stopOpen(applying, known);
-  return { type: 'run', run: runView(makeRun(applying, row, asked, { terms, beginsMs, isQueued })) };
+  if (terms.onSameKey === 'replace' && known !== undefined && 'type' in known) cancelActiveRun(applying, known);
+  return { type: 'run', run: runView(createRequestedRun(applying, row, requested, { terms, beginsMs, isQueued })) };
 }
 
 /** Creates the `runoncreate` run of a put, with the job's default enqueue options. */
-export function runOnCreate(applying: Applying, row: JobRow, asked: Pick<Asked, 'requestId' | 'targets'>): void {
-  const terms = termsOfJob(applying, row.job);
+export function runOnCreate(
+  applying: ApplyContext,
+  row: JobRow,
+  requested: Pick<RunRequest, 'requestId' | 'targets'>,
+): void {
+  const terms = optionsForJob(applying, row.job);
   if (terms.key !== undefined && runWithKey(applying, row.uid, terms.key) !== undefined) return;
-  makeRun(applying, row, asked, { terms, beginsMs: applying.loggedMs + (terms.delayMs ?? 0) });
+  createRequestedRun(applying, row, requested, { terms, beginsMs: applying.loggedMs + (terms.delayMs ?? 0) });
 }
 
 /** Applies the job's defaults. Its key is escaped like a caller's, so that it never equals a key of `run again`. */
-function termsOfJob({ state }: Applying, job: Job, given?: RunTerms): RunTerms {
+function optionsForJob({ state }: ApplyContext, job: Job, given?: EnqueueOptions): EnqueueOptions {
   const key = isAtLevel(state, 10) ? storedKey(job.key) : job.key;
-  return termsFor(key === job.key ? job : { ...job, key }, given);
+  return withEnqueueDefaults(key === job.key ? job : { ...job, key }, given);
 }
 
 export function overlapMessage({ name }: Job): string {
@@ -166,24 +170,24 @@ export function overlapMessage({ name }: Job): string {
 }
 
 /** Events within the `gather` window share one delayed run. An event for a specific node (a reboot) is not gathered. */
-function termsOfEvent({ gatherMs }: Job, change: RunChange | undefined): RunTerms {
+function optionsForEvent({ gatherMs }: Job, change: RunOverrides | undefined): EnqueueOptions {
   if (gatherMs === null || change?.node !== undefined) return {};
   return { delayMs: gatherMs, key: '', onSameKey: 'update' };
 }
 
-interface Wanted {
-  readonly terms: RunTerms;
+interface RunPlan {
+  readonly terms: EnqueueOptions;
   readonly beginsMs: number;
   /** The run waits for the runs that it replaces to end. */
   readonly isQueued?: boolean;
 }
 
 /** Deduplicates a request against the run that holds its key. Returns undefined if a new run is required. */
-function share(
-  applying: Applying,
+function deduplicate(
+  applying: ApplyContext,
   known: RunRow | RunView,
-  change: RunChange | undefined,
-  { terms: { onSameKey = 'keep' }, beginsMs }: Wanted,
+  change: RunOverrides | undefined,
+  { terms: { onSameKey = 'keep' }, beginsMs }: RunPlan,
 ): RunView | Refusal | undefined {
   const { state, signature } = applying;
   const run = 'type' in known ? known : undefined;
@@ -192,27 +196,32 @@ function share(
   if (onSameKey === 'replace' || run?.state !== 'delayed') return undefined;
   const isMerging = isAtLevel(state, 10);
   const merged =
-    isMerging && change !== undefined && run.change !== undefined ? mergeRunChange(run.change, change) : change;
+    isMerging && change !== undefined && run.change !== undefined ? mergeRunOverrides(run.change, change) : change;
   if (typeof merged === 'string') {
     const message = `run ${run.id} cannot be updated: ${merged}; use on_same_key replace instead`;
     return { type: 'refused', code: 'conflict', message };
   }
   // A run waiting in a serial queue keeps its position.
   const isPostponed = onSameKey === 'postpone' && run.beginsMs !== NEVER_MS;
-  if (isPostponed) putOff(applying, run, beginsMs);
-  const news = merged === undefined ? {} : { change: merged, ...secretsFrom(state, merged) };
+  if (isPostponed) postponeRun(applying, run, beginsMs);
+  const updates = merged === undefined ? {} : { change: merged, ...secretsFlag(state, merged) };
   const isUpdated = isMerging && (isPostponed || merged !== undefined);
   const updater = isUpdated && signature.by !== undefined ? { updatedBy: signature.by } : {};
-  return runView(patchRun(state, ...partsOfRun(run.id), { ...news, ...updater }));
+  return runView(patchRun(state, ...partsOfRun(run.id), { ...updates, ...updater }));
 }
 
-function makeRun(applying: Applying, row: JobRow, asked: Asked, { terms, beginsMs, isQueued }: Wanted): RunRow {
+function createRequestedRun(
+  applying: ApplyContext,
+  row: JobRow,
+  requested: RunRequest,
+  { terms, beginsMs, isQueued }: RunPlan,
+): RunRow {
   const { state } = applying;
-  const { change, scheduledAtMs, place, isEvent, requestId, targets, scope, batch } = asked;
+  const { change, scheduledAtMs, place, isEvent, requestId, targets, scope, batch } = requested;
   const cause = isEvent === true ? CAUSE.event : scheduledAtMs === undefined ? CAUSE.hand : CAUSE.backfill;
   if (place !== undefined && scheduledAtMs !== undefined) {
-    if (!isInPlace(state, row.uid, place)) throw new StaleCommand();
-    setApart(applying, row.uid, scheduledAtMs, place);
+    if (!isRangeUnchanged(state, row.uid, place)) throw new StaleCommand();
+    splitForBackfill(applying, row.uid, scheduledAtMs, place);
   }
   const { key, keyForMs, concurrencyKey: line, priority } = terms;
   const origin = {
@@ -221,9 +230,9 @@ function makeRun(applying: Applying, row: JobRow, asked: Asked, { terms, beginsM
     ...(priority === undefined ? {} : { priority }),
   };
   const run = createRun(applying, row, origin, targets, isQueued);
-  if (key !== undefined) takeKey(applying, run, { key, ...(keyForMs === undefined ? {} : { keyForMs }) });
+  if (key !== undefined) acquireKey(applying, run, { key, ...(keyForMs === undefined ? {} : { keyForMs }) });
   const own = {
-    ...(change === undefined ? {} : { change, ...secretsFrom(state, change) }),
+    ...(change === undefined ? {} : { change, ...secretsFlag(state, change) }),
     ...(scheduledAtMs === undefined ? {} : { scheduledAtMs }),
     ...(place === undefined ? {} : { isFilling: true as const }),
     ...(scope !== undefined && runRow(state, run).state === 'delayed' ? { request: scope } : {}),

@@ -1,26 +1,26 @@
 /** Creates runs, and assigns them to nodes or makes them wait for a slot. `apply-ends.ts` ends them. */
 import { executionIdOf, partsOfRun, runIdOf } from '../../jobs/ids.ts';
 import type { Job } from '../../jobs/job.ts';
-import { isTriedWhenLost } from '../../jobs/retry.ts';
-import { CAUSE, type Cause, isAskedFor, type Lack } from '../../jobs/run.ts';
-import { hasUnits, isInRate } from '../../jobs/shared-limit.ts';
-import { noteStart, takeUnits } from './apply-limits.ts';
-import { type Applying, jobRow, linkedRun, patchRun, patchStatus, runRow, statusRow } from './applying.ts';
-import { arrivedSince, lacksParents } from './arrivals.ts';
+import { isRetriedWhenLost } from '../../jobs/retry.ts';
+import { CAUSE, type Cause, isRequestedCause, type NodeShortage } from '../../jobs/run.ts';
+import { hasUnits, ratesAllow } from '../../jobs/shared-limit.ts';
+import { acquireUnits, chargeRateLimits } from './apply-limits.ts';
+import { type ApplyContext, jobRow, linkedRun, patchRun, patchStatus, runRow, statusRow } from './applying.ts';
+import { awaitsParents, parentRunsSince } from './arrivals.ts';
 import type { AssignItem, Target } from './command.ts';
 import { isAtLevel } from './feature-level.ts';
-import { holdOf, pausesNow } from './held-runs.ts';
-import { addLater } from './later.ts';
-import { placeWaited } from './left-out.ts';
+import { activePauses, deferringPause } from './held-runs.ts';
+import { addTimer } from './later.ts';
+import { placeAfterWait } from './left-out.ts';
 import { wouldOverlap } from './overlaps.ts';
 import { watchWait } from './promises.ts';
 import { keys } from './row-keys.ts';
 import { type ExecutionRow, type JobRow, NEVER_MS, type NodeRow, type RunRow, type WaitRow } from './rows.ts';
-import { enterLine, isBusy, lineOfJob } from './run-lines.ts';
-import { lookUntil, startByOf } from './start-by.ts';
+import { isQueueBusy, joinQueue, queueKeyOfJob } from './run-lines.ts';
+import { startByOf, waitDeadlines } from './start-by.ts';
 import type { State } from './state.ts';
-import { tellStart } from './tell.ts';
-import { ledgerTimeOf } from './triggers.ts';
+import { notifyStart } from './tell.ts';
+import { fireTimeOf } from './triggers.ts';
 
 /** What caused a run. `key` is the scheduled time, the request id or the parent's run id. */
 export type Origin =
@@ -30,9 +30,9 @@ export type Origin =
       readonly scheduledAtMs: number;
       readonly beginsMs?: number;
     }
-  | AskedFor;
+  | UnscheduledOrigin;
 
-interface AskedFor {
+interface UnscheduledOrigin {
   readonly cause: Exclude<Cause, typeof CAUSE.schedule>;
   readonly key: string;
   readonly scheduledAtMs: null;
@@ -47,7 +47,7 @@ interface AskedFor {
 
 /** Creates a run and returns its id. With `isQueued`, the run first waits for the job's other runs to end. */
 export function createRun(
-  applying: Applying,
+  applying: ApplyContext,
   row: JobRow,
   origin: Origin,
   targets: readonly Target[],
@@ -60,9 +60,9 @@ export function createRun(
   const group = `${groupMs}${String(groupOrdinal).padStart(6, '0')}`;
   const id = newRunId(applying, uid, origin, group);
   const [, key] = partsOfRun(id);
-  const wanted: Pick<AskedFor, 'line' | 'beginsMs' | 'priority'> = origin;
-  const { line = lineOfJob(row.job) } = wanted;
-  const isBehind = line !== undefined && isBusy(state, uid, line) && (wanted.beginsMs ?? 0) <= loggedMs;
+  const wanted: Pick<UnscheduledOrigin, 'line' | 'beginsMs' | 'priority'> = origin;
+  const { line = queueKeyOfJob(row.job) } = wanted;
+  const isBehind = line !== undefined && isQueueBusy(state, uid, line) && (wanted.beginsMs ?? 0) <= loggedMs;
   const beginsMs = isBehind ? NEVER_MS : (wanted.beginsMs ?? 0);
   const isDelayed = beginsMs > loggedMs;
   const lacksUnits = !isDelayed && !hasUnits(state.limits, row.job.limits, loggedMs, targets.length);
@@ -91,19 +91,19 @@ export function createRun(
     attempts: nodes === null ? 0 : 1,
     hasStarted: false,
     ...(origin.cause === CAUSE.schedule || origin.triggeredMs === undefined ? {} : { triggeredMs: origin.triggeredMs }),
-    ...(nodes === null ? {} : takeUnits(applying, row.job, count)),
-    ...(isAskedFor(origin.cause) ? signature : {}),
+    ...(nodes === null ? {} : acquireUnits(applying, row.job, count)),
+    ...(isRequestedCause(origin.cause) ? signature : {}),
     ...(isDelayed ? { beginsMs } : {}),
     ...(line === undefined ? {} : { line }),
     ...(wanted.priority === undefined ? {} : { priority: wanted.priority }),
     newer: null,
     older: head,
   });
-  if (line !== undefined && (isBehind || !isDelayed)) enterLine(state, runRow(state, id));
+  if (line !== undefined && (isBehind || !isDelayed)) joinQueue(state, runRow(state, id));
   if (isDelayed) {
     const delayed = { delayedRuns: status.delayedRuns + 1, delayedHead: key };
     patchStatus(state, uid, { ...delayed, groupMs, groupOrdinal });
-    addLater(applying, id, beginsMs);
+    addTimer(applying, id, beginsMs);
     return id;
   }
   patchStatus(state, uid, {
@@ -116,47 +116,47 @@ export function createRun(
   });
   if (nodes !== null) {
     assignTargets(applying, id, nodes, { job: row.job, startByMs });
-    tellStart(applying, row, id);
+    notifyStart(applying, row, id);
   } else if (!isQueued) {
-    waitForPlace(applying, row, id, startByMs);
+    waitForSlot(applying, row, id, startByMs);
   }
   return id;
 }
 
 /** Lets the queued run wait for a slot, now that the job's other runs have ended. */
-export function releaseQueued(applying: Applying, row: JobRow, key: string): void {
+export function releaseQueued(applying: ApplyContext, row: JobRow, key: string): void {
   const { state } = applying;
   patchStatus(state, row.uid, { queued: null });
-  lookForPlace(applying, row, state.get<RunRow>(keys.run(row.uid, key)) as RunRow);
+  startWaiting(applying, row, state.get<RunRow>(keys.run(row.uid, key)) as RunRow);
 }
 
 /** Starts the wait for a slot, with a fresh start deadline, for a run that was delayed or queued. */
-export function lookForPlace(applying: Applying, row: JobRow, { id, cause, scheduledAtMs }: RunRow): void {
+export function startWaiting(applying: ApplyContext, row: JobRow, { id, cause, scheduledAtMs }: RunRow): void {
   const { state } = applying;
   // The next scheduled run does not supersede a backfill.
   const dueMs = cause === CAUSE.backfill && isAtLevel(state, 9) ? null : scheduledAtMs;
   const startByMs = startByOf(applying, row, dueMs, statusRow(state, row.uid).nextMs);
   const reason = hasUnits(state.limits, row.job.limits, applying.loggedMs) ? '' : 'limit';
   patchRun(state, ...partsOfRun(id), { reason, startByMs });
-  waitForPlace(applying, row, id, startByMs);
+  waitForSlot(applying, row, id, startByMs);
 }
 
-function waitForPlace(applying: Applying, job: JobRow, run: string, untilMs: number): void {
+function waitForSlot(applying: ApplyContext, job: JobRow, run: string, untilMs: number): void {
   // `fromMs` lets a new leader restore the arrival order.
   const fromMs = isAtLevel(applying.state, 3) ? applying.loggedMs : 0;
   const row = runRow(applying.state, run);
   const first = row.priority === undefined ? {} : { priority: row.priority };
-  const until = lookUntil(applying, { run, ordinal: null }, untilMs);
-  wait(applying, { run, ordinal: null, fromMs, ...until, node: null, attempt: 1, tries: 0, ...first });
-  if (ledgerTimeOf(row) !== null) watchWait(applying, job, fromMs, untilMs);
+  const until = waitDeadlines(applying, { run, ordinal: null }, untilMs);
+  addWait(applying, { run, ordinal: null, fromMs, ...until, node: null, attempt: 1, tries: 0, ...first });
+  if (fireTimeOf(row) !== null) watchWait(applying, job, fromMs, untilMs);
 }
 
 /** Resumes the wait of a run that gave up its turn in a serial queue. `untilMs` is the time of the next check. */
-export function waitAgain(applying: Applying, run: string, untilMs?: number): void {
+export function resumeWait(applying: ApplyContext, run: string, untilMs?: number): void {
   const { state, events } = applying;
   const { isBehind: _behind, ...before } = state.get<WaitRow>(keys.wait(run, null)) as WaitRow;
   const { endMs = before.untilMs } = before;
-  const until = untilMs === undefined ? lookUntil(applying, before, endMs) : { untilMs, endMs };
+  const until = untilMs === undefined ? waitDeadlines(applying, before, endMs) : { untilMs, endMs };
   const waiting = { ...before, ...until };
   state.put(keys.wait(run, null), waiting);
   patchRun(state, ...partsOfRun(run), { reason: '' });
@@ -167,14 +167,14 @@ export function waitAgain(applying: Applying, run: string, untilMs?: number): vo
  * A scheduled time fires once, so it identifies its run. Other ids are derived from the entry's index and the run's group, which is
  * unique within the job, and never from text that a caller supplies.
  */
-function newRunId(applying: Applying, uid: string, origin: Origin, group: string): string {
+function newRunId(applying: ApplyContext, uid: string, origin: Origin, group: string): string {
   if (origin.cause === CAUSE.schedule) return runIdOf(uid, origin.cause, origin.key);
   if (!isAtLevel(applying.state, 10)) return runIdBelowLevel10(applying, uid, origin);
   return runIdOf(uid, origin.cause, `\0${applying.index} ${group}`);
 }
 
 /** Derived from the request id or the parent run. Two request ids can yield the same run id. */
-function runIdBelowLevel10({ state, index }: Applying, uid: string, { cause, key }: AskedFor): string {
+function runIdBelowLevel10({ state, index }: ApplyContext, uid: string, { cause, key }: UnscheduledOrigin): string {
   const { openRuns, delayedRuns, finishedFirst, finishedNext } = statusRow(state, uid);
   if (cause === CAUSE.parent || openRuns + delayedRuns + finishedNext === 0) return runIdOf(uid, cause, key);
   const again = () => runIdOf(uid, cause, `${key} ${index}`);
@@ -184,24 +184,30 @@ function runIdBelowLevel10({ state, index }: Applying, uid: string, { cause, key
 }
 
 /** Applies one `assign` item: a whole waiting run, or the retry of one target. */
-export function assignWaiting(applying: Applying, item: AssignItem): void {
+export function assignWaiting(applying: ApplyContext, item: AssignItem): void {
   const { state, events } = applying;
-  const waiting = knownWait(applying, item.run, item.ordinal);
+  const waiting = findWait(applying, item.run, item.ordinal);
   if (waiting === undefined) return;
   const { run, ordinal } = item;
   const isWhole = ordinal === null;
   const { targets, ...leftOut } = isWhole
-    ? placeWaited(state, run, item.targets)
+    ? placeAfterWait(state, run, item.targets)
     : { targets: item.targets.slice(0, 1) };
   const nodes = openNodes(state, targets);
-  const jobOfIt = jobRow(state, partsOfRun(run)[0]) as JobRow;
-  const { job } = jobOfIt;
+  const owner = jobRow(state, partsOfRun(run)[0]) as JobRow;
+  const { job } = owner;
   const row = runRow(state, run);
-  const hasPlace = isWhole ? hasUnits : isInRate;
-  const isLacking =
-    !hasPlace(state.limits, job.limits, applying.loggedMs, targets.length) ||
-    (isWhole && lacksParents(state, jobOfIt, row));
-  if (nodes === null || isLacking || waiting.isBehind === true || isHeld(applying, run) || wouldOverlap(state, run)) {
+  const fitsLimits = isWhole ? hasUnits : ratesAllow;
+  const isBlocked =
+    !fitsLimits(state.limits, job.limits, applying.loggedMs, targets.length) ||
+    (isWhole && awaitsParents(state, owner, row));
+  if (
+    nodes === null ||
+    isBlocked ||
+    waiting.isBehind === true ||
+    isDeferredByPause(applying, run) ||
+    wouldOverlap(state, run)
+  ) {
     events.push({ type: 'waiting', wait: waiting });
     return;
   }
@@ -210,26 +216,26 @@ export function assignWaiting(applying: Applying, item: AssignItem): void {
   const [uid, key] = partsOfRun(run);
   if (ordinal === null) {
     const count = nodes.length;
-    const units = takeUnits(applying, job, count);
+    const units = acquireUnits(applying, job, count);
     const begun = { state: 'running', reason: '', targets: count, openTargets: count, attempts: attempt } as const;
-    const parents = row.needsSinceMs === undefined ? null : arrivedSince(state, jobOfIt, row.needsSinceMs);
+    const parents = row.needsSinceMs === undefined ? null : parentRunsSince(state, owner, row.needsSinceMs);
     patchRun(state, uid, key, { ...begun, ...units, ...leftOut, ...(parents === null ? {} : { parents }) });
     assignTargets(applying, run, nodes, { job, startByMs: row.startByMs });
-    return tellStart(applying, jobOfIt, run);
+    return notifyStart(applying, owner, run);
   }
-  noteStart(applying, job);
+  chargeRateLimits(applying, job);
   if (attempt > row.attempts) patchRun(state, uid, key, { attempts: attempt });
   const startByMs = Math.max(untilMs, endMs);
   assignTargets(applying, run, nodes, { job, startByMs, ordinal, attempt, tries });
 }
 
 /** A pause may have been committed since the leader chose the nodes. */
-function isHeld({ state, loggedMs }: Applying, run: string): boolean {
-  return isAtLevel(state, 9) && holdOf(state, run, pausesNow(state, partsOfRun(run)[0], loggedMs)) !== null;
+function isDeferredByPause({ state, loggedMs }: ApplyContext, run: string): boolean {
+  return isAtLevel(state, 9) && deferringPause(state, run, activePauses(state, partsOfRun(run)[0], loggedMs)) !== null;
 }
 
 /** Returns the wait row. If it or its job is gone, emits `wait-ended` so that the leader drops the wait. */
-export function knownWait(applying: Applying, run: string, ordinal: number | null): WaitRow | undefined {
+export function findWait(applying: ApplyContext, run: string, ordinal: number | null): WaitRow | undefined {
   const { state, events } = applying;
   const isJobKnown = jobRow(state, partsOfRun(run)[0]) !== undefined;
   const waiting = isJobKnown ? state.get<WaitRow>(keys.wait(run, ordinal)) : undefined;
@@ -247,13 +253,13 @@ interface Attempt {
 }
 
 /** Assigns one target to each node, numbered from `ordinal`. */
-function assignTargets(applying: Applying, run: string, nodes: readonly NodeRow[], wanted: Attempt): void {
+function assignTargets(applying: ApplyContext, run: string, nodes: readonly NodeRow[], wanted: Attempt): void {
   const { state, loggedMs, events } = applying;
   const { ordinal: first = 0, attempt = 1 } = wanted;
   const [uid, key] = partsOfRun(run);
   const blank = blankExecution(applying, wanted);
-  nodes.forEach(({ node, name, session }, place) => {
-    const ordinal = first + place;
+  nodes.forEach(({ node, name, session }, position) => {
+    const ordinal = first + position;
     const id = executionIdOf(run, ordinal, attempt);
     if (attempt > 1 && isAtLevel(state, 9)) countAttempt(state, run, ordinal, attempt);
     state.create(keys.execution(uid, key, ordinal, attempt), { ...blank, id, node, nodeName: name, session });
@@ -263,7 +269,10 @@ function assignTargets(applying: Applying, run: string, nodes: readonly NodeRow[
 }
 
 /** Template for all targets. It includes placeholder fields, because property order is part of a row's stored bytes. */
-function blankExecution({ state, index, loggedMs }: Applying, { job, tries = 0, startByMs }: Attempt): ExecutionRow {
+function blankExecution(
+  { state, index, loggedMs }: ApplyContext,
+  { job, tries = 0, startByMs }: Attempt,
+): ExecutionRow {
   return {
     type: 'execution',
     id: '',
@@ -274,7 +283,7 @@ function blankExecution({ state, index, loggedMs }: Applying, { job, tries = 0, 
     tries,
     startByMs,
     assignedMs: loggedMs,
-    ...(isAtLevel(state, 4) && tries < job.retries && isTriedWhenLost(job, tries + 1) ? { isTriedAgain: true } : {}),
+    ...(isAtLevel(state, 4) && tries < job.retries && isRetriedWhenLost(job, tries + 1) ? { isTriedAgain: true } : {}),
     state: 'assigned',
     reason: '',
     startedMs: null,
@@ -295,7 +304,7 @@ function countAttempt(state: State, run: string, ordinal: number, attempt: numbe
   state.put(key, { ...(state.get<ExecutionRow>(key) as ExecutionRow), attempts: attempt });
 }
 
-export function wait(applying: Applying, row: Omit<WaitRow, 'type'>): void {
+export function addWait(applying: ApplyContext, row: Omit<WaitRow, 'type'>): void {
   const { state, events } = applying;
   const waiting: WaitRow = { type: 'wait', ...row };
   state.create(keys.wait(row.run, row.ordinal), waiting);
@@ -303,7 +312,7 @@ export function wait(applying: Applying, row: Omit<WaitRow, 'type'>): void {
   events.push({ type: 'waiting', wait: waiting });
 }
 
-export function endWait(applying: Applying, run: string, ordinal: number | null): void {
+export function endWait(applying: ApplyContext, run: string, ordinal: number | null): void {
   const { state, events } = applying;
   state.delete(keys.wait(run, ordinal));
   state.meta = { ...state.meta, waits: state.meta.waits - 1 };
@@ -327,7 +336,7 @@ function nextGroup(groupMs: number, ordinal: number, loggedMs: number): { ms: nu
 }
 
 /** Stores the latest node shortage on a pending run, to explain a later miss. */
-export function noteLack(state: State, run: string, lack: Lack | undefined): void {
+export function recordNodeShortage(state: State, run: string, lack: NodeShortage | undefined): void {
   const key = keys.run(...partsOfRun(run));
   const row = lack === undefined ? undefined : state.get<RunRow>(key);
   if (lack !== undefined && row?.state === 'pending') state.put(key, { ...row, lack });

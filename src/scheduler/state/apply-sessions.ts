@@ -4,19 +4,19 @@
  * sessions.
  */
 import { hasMachineStarted } from '../../jobs/machine-start.ts';
-import { type Applied, type Applying, refused } from './applying.ts';
+import { type Applied, type ApplyContext, refused } from './applying.ts';
 import { startBootJobs } from './boot-jobs.ts';
 import type { Command } from './command.ts';
 import { keys } from './row-keys.ts';
 import type { NodeRow } from './rows.ts';
 
-export function openSession(applying: Applying, command: Extract<Command, { type: 'open-session' }>): void {
+export function openSession(applying: ApplyContext, command: Extract<Command, { type: 'open-session' }>): void {
   const { state, index, loggedMs, events } = applying;
   const { node, boot, name, isServer, tags, slots, version, knownLevel = 1, address } = command;
   const { executors, outlivedMs, via } = command;
   const known = state.get<NodeRow>(keys.node(node));
   const machine = command.machine ?? known?.machine;
-  if (known !== undefined && !isNews(known, boot)) return;
+  if (known !== undefined && !isNewSession(known, boot)) return;
   const row: NodeRow = {
     type: 'node',
     node,
@@ -46,11 +46,11 @@ export function openSession(applying: Applying, command: Extract<Command, { type
 }
 
 /** False for a late hello from an older boot, a duplicate hello, or a hello from a boot that has already left. */
-function isNews(known: NodeRow, boot: number): boolean {
+function isNewSession(known: NodeRow, boot: number): boolean {
   return boot > known.boot || (boot === known.boot && !known.isOpen && !known.hasLeft);
 }
 
-export function closeSession(applying: Applying, command: Extract<Command, { type: 'close-session' }>): void {
+export function closeSession(applying: ApplyContext, command: Extract<Command, { type: 'close-session' }>): void {
   const { state, loggedMs, events } = applying;
   const { node, session } = command;
   const known = state.get<NodeRow>(keys.node(node));
@@ -62,7 +62,7 @@ export function closeSession(applying: Applying, command: Extract<Command, { typ
 }
 
 /** Updates the executors that a node reports during its session. */
-export function noteExecutors(applying: Applying, command: Extract<Command, { type: 'note-executors' }>): void {
+export function updateExecutors(applying: ApplyContext, command: Extract<Command, { type: 'note-executors' }>): void {
   const { state, events } = applying;
   const { node, session, executors } = command;
   const known = state.get<NodeRow>(keys.node(node));
@@ -72,7 +72,7 @@ export function noteExecutors(applying: Applying, command: Extract<Command, { ty
 }
 
 /** Idempotent. */
-export function drainNode(applying: Applying, command: Extract<Command, { type: 'drain-node' }>): Applied {
+export function drainNode(applying: ApplyContext, command: Extract<Command, { type: 'drain-node' }>): Applied {
   const { state, events, signature } = applying;
   const known = state.get<NodeRow>(keys.node(command.node));
   if (known === undefined) return refused('not-found', 'the node was forgotten meanwhile: it has been gone for long');
@@ -90,7 +90,7 @@ export function drainNode(applying: Applying, command: Extract<Command, { type: 
  * The proposer has verified that these closed sessions have no open executions, which stays true without a new session.
  * A late hello from a forgotten boot is harmless: it opens a session that then times out.
  */
-export function forgetNodes(applying: Applying, command: Extract<Command, { type: 'forget-nodes' }>): void {
+export function forgetNodes(applying: ApplyContext, command: Extract<Command, { type: 'forget-nodes' }>): void {
   const { state, events } = applying;
   for (const { node, session } of command.nodes) {
     const known = state.get<NodeRow>(keys.node(node));

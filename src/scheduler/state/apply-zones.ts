@@ -1,24 +1,24 @@
 /**
  * Replans jobs after time zone data or calendars change. Each job starts a new generation and is otherwise unchanged.
  */
-import { readingIn } from '../../jobs/reading.ts';
+import { scheduleSettingsOf } from '../../jobs/reading.ts';
 import { reopenJob } from './apply-jobs.ts';
-import { type Applying, jobRow, StaleCommand } from './applying.ts';
+import { type ApplyContext, jobRow, StaleCommand } from './applying.ts';
 import type { Command, Replan } from './command.ts';
 import { containUnlessSuspended } from './quarantine.ts';
 import { keys } from './row-keys.ts';
 
-export function renewZones(
-  applying: Applying,
+export function replanJobs(
+  applying: ApplyContext,
   { jobs, version, calendars }: Extract<Command, { type: 'renew-zones' }>,
 ): void {
   const { state } = applying;
-  for (const job of jobs) containUnlessSuspended(applying, job.closing.uid, () => planAnew(applying, job));
+  for (const job of jobs) containUnlessSuspended(applying, job.closing.uid, () => replanJob(applying, job));
   if (version !== undefined) state.meta = { ...state.meta, zoneVersion: version };
   if (calendars !== undefined) state.meta = { ...state.meta, calendarsPlanned: calendars };
 }
 
-function planAnew(applying: Applying, { closing, opening }: Replan): void {
+function replanJob(applying: ApplyContext, { closing, opening }: Replan): void {
   const { state } = applying;
   const { uid } = closing;
   const before = jobRow(state, uid);
@@ -35,5 +35,5 @@ function planAnew(applying: Applying, { closing, opening }: Replan): void {
   const { generation, openedMs, made } = now;
   const since = made === undefined ? {} : { made };
   const { exceptions: _exceptions, ...as } = before;
-  state.put(keys.job(uid), { ...as, ...readingIn(now), generation, openedMs, ...since });
+  state.put(keys.job(uid), { ...as, ...scheduleSettingsOf(now), generation, openedMs, ...since });
 }

@@ -1,7 +1,7 @@
 /** Applies one committed entry to the state. Deterministic: it uses no clock, randomness or locale. */
 import { CodedError } from '../../base/errors.ts';
 import { parseRunId, partsOfRun, uidOfExecution } from '../../jobs/ids.ts';
-import { startChildrenLeft, stopRun } from './apply-ends.ts';
+import { startDeferredChildren, stopRun } from './apply-ends.ts';
 import { expireWait } from './apply-expiries.ts';
 import { finishExecution } from './apply-finishes.ts';
 import { applyFireItem } from './apply-fires.ts';
@@ -9,29 +9,29 @@ import { deleteJob, putJob, putJobs, refuse, toggleJob } from './apply-jobs.ts';
 import { setLimit } from './apply-limits.ts';
 import { setPause } from './apply-pauses.ts';
 import { runJob, runJobs } from './apply-run-job.ts';
-import { assignWaiting, noteLack } from './apply-runs.ts';
-import { closeSession, drainNode, forgetNodes, noteExecutors, openSession } from './apply-sessions.ts';
-import { renewZones } from './apply-zones.ts';
-import { type Applied, type Applying, jobNamed, jobRow, refused, StaleCommand } from './applying.ts';
-import { addNotes, audited, dropOldAudit } from './audit.ts';
+import { assignWaiting, recordNodeShortage } from './apply-runs.ts';
+import { closeSession, drainNode, forgetNodes, openSession, updateExecutors } from './apply-sessions.ts';
+import { replanJobs } from './apply-zones.ts';
+import { type Applied, type ApplyContext, jobNamed, jobRow, refused, StaleCommand } from './applying.ts';
+import { addAuditNotes, audited, dropOldAudit } from './audit.ts';
 import type { AssignItem, ClientCommand, Command } from './command.ts';
 import { endDelays } from './end-delays.ts';
 import type { StateEvent } from './event.ts';
 import { checkLevel, isAtLevel } from './feature-level.ts';
-import { idIndex, ledBy } from './id-index.ts';
+import { idIndex, newLeaderMeta } from './id-index.ts';
 import type { Result } from './intent.ts';
-import { forgetRuns, noteResults } from './job-results.ts';
-import { settleMessages } from './message-queue.ts';
+import { forgetRuns, importResults } from './job-results.ts';
+import { settleNotifications } from './message-queue.ts';
 import { applyChecks } from './promises.ts';
 import { contain, containUnlessSuspended, failedRequest, refusedByQuarantine, unquarantineJob } from './quarantine.ts';
 import { setRecord } from './records.ts';
 import { purge } from './remove-job.ts';
-import { dropOldAnswers, keepAnswer, repeatedAnswer } from './requests.ts';
-import { endRestore, isHeld, restore, WHY_HELD } from './restore-rows.ts';
-import { noteShortage } from './spare-room.ts';
+import { expireResponses, storedResponse, storeResponse } from './requests.ts';
+import { endRestore, isRestoring, RESTORING_MESSAGE, restore } from './restore-rows.ts';
+import { setShortage } from './spare-room.ts';
 import type { State } from './state.ts';
-import { takeJob } from './take-job.ts';
-import { noteWishes } from './told.ts';
+import { acknowledgeJob } from './take-job.ts';
+import { setSubscriptions } from './told.ts';
 
 export function apply(
   state: State,
@@ -43,13 +43,13 @@ export function apply(
   }
   const { index: appliedIndex, term: appliedTerm } = entry;
   const loggedMs = Math.max(state.meta.loggedMs, command?.nowMs ?? 0);
-  const led = command === null ? {} : ledBy(state.meta, { term: appliedTerm, loggedMs });
+  const led = command === null ? {} : newLeaderMeta(state.meta, { term: appliedTerm, loggedMs });
   state.meta = { ...state.meta, ...led, appliedIndex, appliedTerm, loggedMs };
   if (command === null) return [];
 
   const { by } = 'request' in command ? command.request : {};
   const signature = by === undefined ? {} : { by };
-  const applying: Applying = {
+  const applying: ApplyContext = {
     state,
     command: command.type,
     index: idIndex(state.meta),
@@ -58,20 +58,20 @@ export function apply(
     signature,
     work: { children: 0, dropped: 0, linedUp: 0 },
   };
-  contain(applying, undefined, () => dropOldAnswers(applying));
-  if (!isHeld(state)) contain(applying, undefined, () => dropOldAudit(applying));
+  contain(applying, undefined, () => expireResponses(applying));
+  if (!isRestoring(state)) contain(applying, undefined, () => dropOldAudit(applying));
   if ('request' in command) applyContainedRequest(applying, command);
   else contain(applying, undefined, () => applyInternal(applying, command));
   return applying.events;
 }
 
-function applyContainedRequest(applying: Applying, command: ClientCommand): void {
+function applyContainedRequest(applying: ApplyContext, command: ClientCommand): void {
   const { state, events } = applying;
   const { request } = command;
   const uid = jobOfCommand(state, command);
   if (contain(applying, uid, () => answerRequest(applying, command))) return;
   const result = failedRequest(uid === undefined ? undefined : jobRow(state, uid)?.job.name);
-  contain(applying, undefined, () => keepAnswer(applying, request, result));
+  contain(applying, undefined, () => storeResponse(applying, request, result));
   events.push({ type: 'answered', ...request, result, isStale: false });
 }
 
@@ -98,17 +98,17 @@ function jobOfCommand(state: State, command: ClientCommand): string | undefined 
   }
 }
 
-function answerRequest(applying: Applying, command: ClientCommand): void {
+function answerRequest(applying: ApplyContext, command: ClientCommand): void {
   const { state, events } = applying;
   const { request } = command;
-  const repeated = repeatedAnswer(state, request);
+  const repeated = storedResponse(state, request);
   if (repeated !== undefined) {
     events.push({ type: 'answered', ...request, result: repeated, isStale: false });
     return;
   }
   try {
     const { result, answer } = audited(applying, command, () => applyRequest(applying, command));
-    keepAnswer(applying, request, answer);
+    storeResponse(applying, request, answer);
     events.push({ type: 'answered', ...request, result, isStale: false });
   } catch (error) {
     // Thrown before anything was changed, identically on every server.
@@ -119,8 +119,8 @@ function answerRequest(applying: Applying, command: ClientCommand): void {
 
 const STALE: Result = { type: 'refused', code: 'conflict', message: 'the job changed at the same time: try again' };
 
-function applyRequest(applying: Applying, command: ClientCommand): Applied {
-  if (isHeld(applying.state) && command.type !== 'restore') return refused('conflict', WHY_HELD);
+function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
+  if (isRestoring(applying.state) && command.type !== 'restore') return refused('conflict', RESTORING_MESSAGE);
   const isRun = command.type === 'run-job' || command.type === 'run-jobs';
   const refusal = isRun ? refusedByQuarantine(applying.state, command.name) : undefined;
   if (refusal !== undefined) return { result: refusal, answer: refusal };
@@ -144,7 +144,7 @@ function applyRequest(applying: Applying, command: ClientCommand): Applied {
     case 'set-pause':
       return setPause(applying, command);
     case 'take-job':
-      return takeJob(applying, command);
+      return acknowledgeJob(applying, command);
     case 'unquarantine-job':
       return unquarantineJob(applying, command.name);
     case 'set-limit':
@@ -152,9 +152,9 @@ function applyRequest(applying: Applying, command: ClientCommand): Applied {
     case 'set-record':
       return setRecord(applying, command);
     case 'note':
-      return addNotes(applying, command.notes);
+      return addAuditNotes(applying, command.notes);
     case 'note-results':
-      return noteResults(applying, command.results);
+      return importResults(applying, command.results);
     case 'forget-runs':
       return forgetRuns(applying, command.name);
     case 'restore':
@@ -172,7 +172,7 @@ function applyRequest(applying: Applying, command: ClientCommand): Applied {
 }
 
 /** Applies one of the leader's own commands. Events make it drop skipped items until their quarantine ends. */
-function applyInternal(applying: Applying, command: Exclude<Command, ClientCommand>): void {
+function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientCommand>): void {
   const { state, loggedMs, events } = applying;
   switch (command.type) {
     case 'genesis':
@@ -194,7 +194,7 @@ function applyInternal(applying: Applying, command: Exclude<Command, ClientComma
     case 'expire':
       for (const wait of command.waits) {
         applyToWait(applying, wait, () => {
-          noteLack(state, wait.run, wait.lack);
+          recordNodeShortage(state, wait.run, wait.lack);
           expireWait(applying, wait.run, wait.ordinal, command.isRestored);
         });
       }
@@ -209,13 +209,13 @@ function applyInternal(applying: Applying, command: Exclude<Command, ClientComma
       }
       return;
     case 'start-children':
-      return startChildrenLeft(applying);
+      return startDeferredChildren(applying);
     case 'open-session':
       return openSession(applying, command);
     case 'close-session':
       return closeSession(applying, command);
     case 'note-executors':
-      return noteExecutors(applying, command);
+      return updateExecutors(applying, command);
     case 'forget-nodes':
       return forgetNodes(applying, command);
     case 'raise-level': {
@@ -226,21 +226,21 @@ function applyInternal(applying: Applying, command: Exclude<Command, ClientComma
       const meta = { ...state.meta, ...raised };
       state.meta = {
         ...meta,
-        ...ledBy(meta, { term: meta.appliedTerm, loggedMs, sinceMs: command.sinceMs ?? loggedMs }),
+        ...newLeaderMeta(meta, { term: meta.appliedTerm, loggedMs, sinceMs: command.sinceMs ?? loggedMs }),
       };
       events.push({ type: 'level-raised' });
       return;
     }
     case 'note-shortage':
-      return noteShortage(state, command.shortage);
+      return setShortage(state, command.shortage);
     case 'note-wishes':
-      return noteWishes(state, command.wishes);
+      return setSubscriptions(state, command.wishes);
     case 'settle-messages':
-      return settleMessages(applying, command);
+      return settleNotifications(applying, command);
     case 'check-times':
       return applyChecks(applying, command);
     case 'renew-zones':
-      return renewZones(applying, command);
+      return replanJobs(applying, command);
     case 'purge':
       purge(applying, command.uid);
       return;
@@ -250,7 +250,7 @@ function applyInternal(applying: Applying, command: Exclude<Command, ClientComma
 }
 
 function applyToWait(
-  applying: Applying,
+  applying: ApplyContext,
   { run, ordinal }: Pick<AssignItem, 'run' | 'ordinal'>,
   step: () => void,
 ): void {

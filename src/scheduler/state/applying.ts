@@ -1,8 +1,8 @@
-import type { Signed } from '../../jobs/caller.ts';
+import type { Attributed } from '../../jobs/caller.ts';
 import { causeOfRun, partsOfRun, uidKey } from '../../jobs/ids.ts';
 import type { Job } from '../../jobs/job.ts';
-import { isAskedFor, type JobOfRun, type RunChange } from '../../jobs/run.ts';
-import { startsBy } from '../../jobs/starts-by.ts';
+import { isRequestedCause, type JobOfRun, type RunOverrides } from '../../jobs/run.ts';
+import { triggersOf } from '../../jobs/starts-by.ts';
 import type { Command } from './command.ts';
 import type { StateEvent } from './event.ts';
 import { isAtLevel } from './feature-level.ts';
@@ -14,7 +14,7 @@ import type { State } from './state.ts';
 import type { StatusRow } from './status-row.ts';
 
 /** The context in which one log entry is applied. */
-export interface Applying {
+export interface ApplyContext {
   readonly state: State;
   readonly command: Command['type'];
   readonly index: number;
@@ -22,7 +22,7 @@ export interface Applying {
   readonly loggedMs: number;
   readonly events: StateEvent[];
   /** The caller to record in changed rows; empty for the cluster's own commands. */
-  readonly signature: Signed;
+  readonly signature: Attributed;
   /** Work done by this entry so far. Once a budget is spent, the rest is deferred to later entries. */
   readonly work: {
     /** Child jobs started, plus the active runs examined for them. */
@@ -83,7 +83,7 @@ export function linkedRun(state: State, uid: string, key: string | null): string
 const DUE = { type: 'due' } as const;
 
 /** Moves the job's entry in the due index, which is ordered on disk. */
-export function moveDue(applying: Applying, uid: string, fromMs: number | null, toMs: number | null): void {
+export function moveDue(applying: ApplyContext, uid: string, fromMs: number | null, toMs: number | null): void {
   const { state, events } = applying;
   if (fromMs !== null && fromMs !== toMs) state.remove(keys.due(fromMs, uid), DUE);
   if (toMs !== null && fromMs !== toMs) state.create(keys.due(toMs, uid), DUE);
@@ -91,8 +91,8 @@ export function moveDue(applying: Applying, uid: string, fromMs: number | null, 
 }
 
 /** Makes servers reload their NATS subscriptions if the job has subjects. */
-export function noteSubjects({ state, index }: Applying, job: Job): void {
-  if (startsBy(job).subjects.length > 0) state.meta = { ...state.meta, subjectsIndex: index };
+export function markSubjectsChanged({ state, index }: ApplyContext, job: Job): void {
+  if (triggersOf(job).subjects.length > 0) state.meta = { ...state.meta, subjectsIndex: index };
 }
 
 /** The outcome of a client command. */
@@ -111,12 +111,12 @@ export function refused(code: Refusal['code'], message: string): Applied {
 export function jobOfRun(state: State, run: string): JobOfRun | undefined {
   const [uid] = partsOfRun(run);
   const job = jobRow(state, uid)?.job;
-  const change = job === undefined ? undefined : changeOfRun(state, run);
+  const change = job === undefined ? undefined : overridesOfRun(state, run);
   return job === undefined || change === undefined ? job : { ...job, ...change };
 }
 
 /** Returns the run's overrides, if any. Skips the row lookup for scheduled runs, of which thousands may be waiting. */
-export function changeOfRun(state: State, run: string): RunChange | undefined {
-  if (!isAskedFor(causeOfRun(run))) return undefined;
+export function overridesOfRun(state: State, run: string): RunOverrides | undefined {
+  if (!isRequestedCause(causeOfRun(run))) return undefined;
   return state.get<RunRow>(keys.run(...partsOfRun(run)))?.change;
 }

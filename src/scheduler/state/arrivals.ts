@@ -4,16 +4,20 @@
  * from the same day.
  */
 import type { Job } from '../../jobs/job.ts';
-import { fits, startsBy } from '../../jobs/starts-by.ts';
-import { type Applying, patchStatus, statusRow } from './applying.ts';
+import { satisfiesOutcome, triggersOf } from '../../jobs/starts-by.ts';
+import { type ApplyContext, patchStatus, statusRow } from './applying.ts';
 import type { RowSource } from './reader.ts';
 import { keys } from './row-keys.ts';
 import type { JobRow, RunRow } from './rows.ts';
-import { type Arrival, NEW_STATUS, type StatusRow } from './status-row.ts';
+import { NEW_STATUS, type ParentRunEnd, type StatusRow } from './status-row.ts';
 
 /** Records a parent's ended run. Returns the parent runs that start the job now, or null if it does not start. */
-export function arrive(applying: Applying, { uid, job }: JobRow, arrival: Arrival): readonly Arrival[] | null {
-  const { isScheduled, parents, isOneEnough } = startsBy(job);
+export function recordParentEnd(
+  applying: ApplyContext,
+  { uid, job }: JobRow,
+  arrival: ParentRunEnd,
+): readonly ParentRunEnd[] | null {
+  const { isScheduled, parents, isOneEnough } = triggersOf(job);
   if (!isNeeded(job, arrival)) return null;
   if (isOneEnough && !isScheduled) return [arrival];
   const before = statusRow(applying.state, uid).arrived;
@@ -25,39 +29,39 @@ export function arrive(applying: Applying, { uid, job }: JobRow, arrival: Arriva
   return isComplete ? arrived : null;
 }
 
-function isNeeded(job: Job, arrival: Arrival): boolean {
-  const { parents, ends } = startsBy(job);
+function isNeeded(job: Job, arrival: ParentRunEnd): boolean {
+  const { parents, ends } = triggersOf(job);
   const end = ends[parents.indexOf(arrival.job)];
-  return end !== undefined && fits(end, arrival.state);
+  return end !== undefined && satisfiesOutcome(end, arrival.state);
 }
 
 /** Returns the parent fields of a scheduled run: that day's parent runs, or the time from which it still needs them. */
-export function needsOf(
+export function parentFieldsOf(
   source: Pick<RowSource, 'get'>,
   row: JobRow,
   dayStartMs: number,
 ): Pick<RunRow, 'parents' | 'needsSinceMs'> {
-  const parents = arrivedSince(source, row, dayStartMs);
+  const parents = parentRunsSince(source, row, dayStartMs);
   return parents === null ? { needsSinceMs: dayStartMs } : { parents };
 }
 
 /** Returns the parent runs that ended since `sinceMs`, or null if some are missing. */
-export function arrivedSince(
+export function parentRunsSince(
   source: Pick<RowSource, 'get'>,
   { uid, job }: Pick<JobRow, 'uid' | 'job'>,
   sinceMs: number,
-): readonly Arrival[] | null {
-  const { parents, isOneEnough } = startsBy(job);
+): readonly ParentRunEnd[] | null {
+  const { parents, isOneEnough } = triggersOf(job);
   const { arrived } = source.get<StatusRow>(keys.status(uid)) ?? NEW_STATUS;
-  const meant = arrived.filter((arrival) => arrival.atMs >= sinceMs && isNeeded(job, arrival));
-  return meant.length >= (isOneEnough ? Math.min(1, parents.length) : parents.length) ? meant : null;
+  const matching = arrived.filter((arrival) => arrival.atMs >= sinceMs && isNeeded(job, arrival));
+  return matching.length >= (isOneEnough ? Math.min(1, parents.length) : parents.length) ? matching : null;
 }
 
 /** Whether a pending run is still waiting for a parent. */
-export function lacksParents(
+export function awaitsParents(
   source: Pick<RowSource, 'get'>,
   row: Pick<JobRow, 'uid' | 'job'>,
   { needsSinceMs }: Pick<RunRow, 'needsSinceMs'>,
 ): boolean {
-  return needsSinceMs !== undefined && arrivedSince(source, row, needsSinceMs) === null;
+  return needsSinceMs !== undefined && parentRunsSince(source, row, needsSinceMs) === null;
 }

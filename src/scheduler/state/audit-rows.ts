@@ -1,5 +1,5 @@
 /** Row types of the audit log and of job versions. */
-import type { Signed } from '../../jobs/caller.ts';
+import type { Attributed } from '../../jobs/caller.ts';
 import type { Json } from '../../jobs/field-kinds.ts';
 import type { ShortJob } from '../../jobs/job.ts';
 
@@ -10,10 +10,10 @@ export type AuditList = keyof typeof AUDIT_MAX;
 export const AUDIT_LISTS = Object.keys(AUDIT_MAX) as readonly AuditList[];
 
 /** The fields of a changed object before or after the change. Never contains a secret. */
-export type Standing = Readonly<Record<string, Json | undefined>>;
+export type AuditedFields = Readonly<Record<string, Json | undefined>>;
 
 /** `audit/<list>/<n>`. */
-export interface AuditRow extends Signed {
+export interface AuditRow extends Attributed {
   readonly type: 'audit';
   /** Index of the log entry. */
   readonly index: number;
@@ -24,8 +24,8 @@ export interface AuditRow extends Signed {
   /** Name of the affected job, node, limit etc., or ''. */
   readonly about: string;
   /** Absent if the object did not exist, and for jobs, whose versions hold the values. */
-  readonly before?: Standing;
-  readonly after?: Standing;
+  readonly before?: AuditedFields;
+  readonly after?: AuditedFields;
   /** The changed fields of a job. Executor options appear as `executorConfig.<option>`. */
   readonly fields?: readonly string[];
   readonly run?: string;
@@ -53,7 +53,7 @@ export type AuditCounts = Readonly<Partial<Record<AuditList, ListEnds>>> & {
 };
 
 /** An audit record of something that `apply` does not see: a refused request or a membership change. */
-export interface Note extends Signed {
+export interface AuditNote extends Attributed {
   readonly operation: string;
   readonly about: string;
   readonly isRefused?: true;
@@ -62,18 +62,18 @@ export interface Note extends Signed {
 }
 
 /** The entry that made a change, and its author. */
-export interface Mark extends Signed {
+export interface ChangeStamp extends Attributed {
   readonly index: number;
   /** Logged time. */
   readonly atMs: number;
 }
 
 /** `version/<name>/<n>`: an earlier definition of a job. */
-export interface VersionRow extends Mark {
+export interface VersionRow extends ChangeStamp {
   readonly type: 'version';
   readonly job: ShortJob;
   /** Set if this version ended with the job's deletion. */
-  readonly deleted?: Mark;
+  readonly deleted?: ChangeStamp;
 }
 
 /** `versions/<name>`: retained versions are numbered from `first` to `next` (exclusive). */

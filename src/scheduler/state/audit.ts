@@ -4,9 +4,16 @@
  *
  *   audit/change/<n>   first ─── next ◄── a change       audit/run/<n> ◄── a run by hand       audit/refusal/<n> ◄── a refusal
  */
-import type { Applied, Applying } from './applying.ts';
-import { AUDIT_LISTS, AUDIT_MAX, type AuditCounts, type AuditList, type AuditRow, type Note } from './audit-rows.ts';
-import { changesOf, type Done, standingOf } from './audited.ts';
+import type { Applied, ApplyContext } from './applying.ts';
+import {
+  AUDIT_LISTS,
+  AUDIT_MAX,
+  type AuditCounts,
+  type AuditList,
+  type AuditNote,
+  type AuditRow,
+} from './audit-rows.ts';
+import { type AuditRecord, captureBefore, changesOf } from './audited.ts';
 import type { ClientCommand } from './command.ts';
 import { isAtLevel } from './feature-level.ts';
 import { keys } from './row-keys.ts';
@@ -20,22 +27,26 @@ const DROPPED_PER_ENTRY = 3;
 export const REFUSALS_PER_MINUTE = 60;
 const MINUTE_MS = 60_000;
 
-const OF_RUNS: ReadonlySet<ClientCommand['type']> = new Set<ClientCommand['type']>(['run-job', 'run-jobs', 'stop-run']);
+const RUN_COMMANDS: ReadonlySet<ClientCommand['type']> = new Set<ClientCommand['type']>([
+  'run-job',
+  'run-jobs',
+  'stop-run',
+]);
 
 /** Applies a client command and records its changes. */
-export function audited(applying: Applying, command: ClientCommand, act: () => Applied): Applied {
+export function audited(applying: ApplyContext, command: ClientCommand, act: () => Applied): Applied {
   const { state } = applying;
   if (!isAtLevel(state, 8)) return act();
-  const before = standingOf(state, command);
+  const before = captureBefore(state, command);
   const applied = act();
   if (applied.result.type === 'refused') return applied;
   for (const done of changesOf(state, command, { before, result: applied.result })) {
-    add(applying, OF_RUNS.has(command.type) ? 'run' : 'change', done);
+    add(applying, RUN_COMMANDS.has(command.type) ? 'run' : 'change', done);
   }
   return applied;
 }
 
-export function addNotes(applying: Applying, notes: readonly Note[]): Applied {
+export function addAuditNotes(applying: ApplyContext, notes: readonly AuditNote[]): Applied {
   for (const { isRefused, ...note } of notes) {
     if (isRefused === true) addRefusal(applying, note);
     else add(applying, 'change', note);
@@ -44,7 +55,7 @@ export function addNotes(applying: Applying, notes: readonly Note[]): Applied {
 }
 
 /** Enforces audit retention by logged time. Called for every entry. */
-export function dropOldAudit({ state, loggedMs }: Applying): void {
+export function dropOldAudit({ state, loggedMs }: ApplyContext): void {
   const { audit } = state.meta;
   if (audit === undefined) return;
   const keptSinceMs = loggedMs - (state.meta.settings.keepAuditMs ?? DEFAULT_KEEP_AUDIT_MS);
@@ -70,7 +81,7 @@ function dropFirst(state: State, list: AuditList, { first, next }: NonNullable<A
 /**
  * Appends a row and returns its number. A full list drops its oldest row immediately, since one entry may add hundreds.
  */
-function add({ state, index, loggedMs, signature }: Applying, list: AuditList, done: Done): number {
+function add({ state, index, loggedMs, signature }: ApplyContext, list: AuditList, done: AuditRecord): number {
   const full = state.meta.audit?.[list];
   if (full !== undefined && full.next - full.first >= AUDIT_MAX[list]) dropFirst(state, list, full);
   const { first, next, sinceMs } = state.meta.audit?.[list] ?? { first: 0, next: 0, sinceMs: loggedMs };
@@ -80,7 +91,7 @@ function add({ state, index, loggedMs, signature }: Applying, list: AuditList, d
 }
 
 /** Refusals beyond `REFUSALS_PER_MINUTE` share one summary row. */
-function addRefusal(applying: Applying, note: Omit<Note, 'isRefused'>): void {
+function addRefusal(applying: ApplyContext, note: Omit<AuditNote, 'isRefused'>): void {
   const { state, loggedMs } = applying;
   const known = state.meta.audit?.minute;
   const minute =

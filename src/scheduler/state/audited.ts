@@ -2,10 +2,10 @@
 import { unreachable } from '../../base/errors.ts';
 import { isSameJson } from '../../base/same-json.ts';
 import { type Job, type ShortJob, shortJob } from '../../jobs/job.ts';
-import { isOver, type Pause } from '../../jobs/pause.ts';
+import { hasPauseEnded, type Pause } from '../../jobs/pause.ts';
 import { writeRate } from '../../jobs/rate.ts';
 import { jobNamed, statusRow } from './applying.ts';
-import type { AuditRow, Standing } from './audit-rows.ts';
+import type { AuditedFields, AuditRow } from './audit-rows.ts';
 import type { ClientCommand } from './command.ts';
 import type { PauseChange, Result } from './intent.ts';
 import type { RecordKind, RecordRow } from './record-rows.ts';
@@ -14,17 +14,17 @@ import type { JobRow, NodeRow } from './rows.ts';
 import type { State } from './state.ts';
 
 /** An audit row without its index and time. */
-export type Done = Omit<AuditRow, 'type' | 'index' | 'atMs'>;
+export type AuditRecord = Omit<AuditRow, 'type' | 'index' | 'atMs'>;
 
 type Jobs = ReadonlyMap<string, JobRow | undefined>;
 
 /** The affected jobs by name, or the one other affected object. Rows are immutable, so no copy is needed. */
-type Before = { readonly jobs: Jobs } | { readonly thing: Standing | undefined };
+type Before = { readonly jobs: Jobs } | { readonly thing: AuditedFields | undefined };
 
-export function standingOf(state: State, command: ClientCommand): Before {
+export function captureBefore(state: State, command: ClientCommand): Before {
   const names = jobsOf(command);
   return names === undefined
-    ? { thing: thingOf(state, command) }
+    ? { thing: auditedFieldsOf(state, command) }
     : { jobs: new Map(names.map((name) => [name, jobNamed(state, name)])) };
 }
 
@@ -32,7 +32,7 @@ export function changesOf(
   state: State,
   command: ClientCommand,
   { before, result }: { readonly before: Before; readonly result: Result },
-): readonly Done[] {
+): readonly AuditRecord[] {
   if ('jobs' in before) return [...before.jobs].flatMap(([name, job]) => jobChange(name, job, jobNamed(state, name)));
   if (result.type === 'run') return [{ operation: operationOf(command), about: result.run.job, run: result.run.id }];
   if (command.type === 'run-jobs') {
@@ -44,11 +44,11 @@ export function changesOf(
     return result.jobs.flatMap((noted) =>
       noted.type === 'job' ? [{ operation: operationOf(command), about: noted.job.job.name }] : [],
     );
-  const after = thingOf(state, command);
+  const after = auditedFieldsOf(state, command);
   // A record whose secret changed may be equal in every visible field.
   if (command.type !== 'set-record' && isSameJson(before.thing, after)) return [];
   const changed = withoutEqual(before.thing, after);
-  return [{ operation: operationOf(command), about: aboutOf(command, result), ...changed }];
+  return [{ operation: operationOf(command), about: subjectName(command, result), ...changed }];
 }
 
 function jobsOf(command: ClientCommand): readonly string[] | undefined {
@@ -58,7 +58,7 @@ function jobsOf(command: ClientCommand): readonly string[] | undefined {
 }
 
 /** Returns nothing if the job is unchanged. The values are kept in the job's versions. */
-function jobChange(name: string, before: JobRow | undefined, after: JobRow | undefined): readonly Done[] {
+function jobChange(name: string, before: JobRow | undefined, after: JobRow | undefined): readonly AuditRecord[] {
   if (before === after) return [];
   if (after === undefined) return [{ operation: 'delete', about: name }];
   if (before === undefined) return [{ operation: 'put', about: name }];
@@ -85,7 +85,7 @@ function changedKeys(left: object = {}, right: object = {}): readonly string[] {
 }
 
 /** Returns the audited fields of the object that the command changes, or undefined if it does not exist. */
-function thingOf(state: State, command: ClientCommand): Standing | undefined {
+function auditedFieldsOf(state: State, command: ClientCommand): AuditedFields | undefined {
   switch (command.type) {
     case 'set-limit': {
       const limit = state.limits.find(({ name }) => name === command.name);
@@ -120,10 +120,10 @@ function thingOf(state: State, command: ClientCommand): Standing | undefined {
   }
 }
 
-function pauseOf(state: State, of: PauseChange['of']): Standing | undefined {
+function pauseOf(state: State, of: PauseChange['of']): AuditedFields | undefined {
   const pause = of.type === 'job' ? ownPause(state, of.name) : sharedPause(state, of);
   // A pause ended by this entry counts as over.
-  if (pause === undefined || isOver(pause, state.meta.loggedMs)) return undefined;
+  if (pause === undefined || hasPauseEnded(pause, state.meta.loggedMs)) return undefined;
   return { reason: pause.reason, untilMs: pause.untilMs };
 }
 
@@ -138,24 +138,27 @@ function sharedPause(state: State, of: Exclude<PauseChange['of'], { readonly typ
 }
 
 /** Fields that are secret or long. */
-const UNSHOWN: ReadonlySet<string> = new Set(['hash', 'sealed', 'closed', 'version', 'earlier']);
+const HIDDEN_FIELDS: ReadonlySet<string> = new Set(['hash', 'sealed', 'closed', 'version', 'earlier']);
 
-function withoutSecrets(value: object): Standing {
-  return Object.fromEntries(Object.entries(value).filter(([name]) => !UNSHOWN.has(name))) as Standing;
+function withoutSecrets(value: object): AuditedFields {
+  return Object.fromEntries(Object.entries(value).filter(([name]) => !HIDDEN_FIELDS.has(name))) as AuditedFields;
 }
 
 /** Keeps only the fields that differ. */
-function withoutEqual(before: Standing | undefined, after: Standing | undefined): Pick<Done, 'before' | 'after'> {
+function withoutEqual(
+  before: AuditedFields | undefined,
+  after: AuditedFields | undefined,
+): Pick<AuditRecord, 'before' | 'after'> {
   const changed = changedKeys(before, after);
-  const only = (standing: Standing) =>
-    Object.fromEntries(changed.flatMap((key) => (key in standing ? [[key, standing[key]]] : [])));
+  const only = (values: AuditedFields) =>
+    Object.fromEntries(changed.flatMap((key) => (key in values ? [[key, values[key]]] : [])));
   return {
     ...(before === undefined ? {} : { before: only(before) }),
     ...(after === undefined ? {} : { after: only(after) }),
   };
 }
 
-const OF_RECORD: Readonly<Record<RecordKind, readonly [set: string, remove: string]>> = {
+const RECORD_OPERATIONS: Readonly<Record<RecordKind, readonly [set: string, remove: string]>> = {
   token: ['token-create', 'token-revoke'],
   secret: ['secret-set', 'secret-delete'],
   calendar: ['calendar-put', 'calendar-delete'],
@@ -181,7 +184,7 @@ function operationOf(command: ClientCommand): string {
     case 'set-limit':
       return command.units === null ? 'limit-delete' : 'limit-set';
     case 'set-record':
-      return OF_RECORD[command.kind][command.value === null ? 1 : 0];
+      return RECORD_OPERATIONS[command.kind][command.value === null ? 1 : 0];
     case 'forget-runs':
       return 'delete-executions';
     case 'set-settings':
@@ -201,7 +204,7 @@ function operationOf(command: ClientCommand): string {
   }
 }
 
-function aboutOf(command: ClientCommand, result: Result): string {
+function subjectName(command: ClientCommand, result: Result): string {
   if (result.type === 'node') return result.name;
   if ('name' in command) return command.name;
   if (command.type !== 'set-pause') return '';

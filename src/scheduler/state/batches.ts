@@ -1,21 +1,21 @@
 /** Batches: tracks the runs that one request enqueued, and how many of them have ended. */
-import type { Applying } from './applying.ts';
-import { addLater, removeLater } from './later.ts';
+import type { ApplyContext } from './applying.ts';
+import { addTimer, removeTimer } from './later.ts';
 import type { BatchRow } from './queue-rows.ts';
 import { keys } from './row-keys.ts';
 import type { JobRow, RunRow } from './rows.ts';
 
 /** Retention of an ended batch. */
-const KEPT_MS = 7 * 86_400_000;
+const RETENTION_MS = 7 * 86_400_000;
 /**
  * How long to wait for the remaining parts of a request. After that, the receiving server has died or the job is gone.
  */
-const CALL_MS = 3_600_000;
-const LETTER = 'm';
+const PARTS_TIMEOUT_MS = 3_600_000;
+const ID_PREFIX = 'm';
 
 /** Creates a batch. Its id comes from the entry's index, so an entry can create only one. */
-export function newBatch({ state, index, loggedMs }: Applying, { job }: JobRow): string {
-  const id = `${LETTER}${index.toString(36)}`;
+export function newBatch({ state, index, loggedMs }: ApplyContext, { job }: JobRow): string {
+  const id = `${ID_PREFIX}${index.toString(36)}`;
   state.create(keys.batch(id), {
     ...{ type: 'batch', job: job.name, createdMs: loggedMs, runs: 0, succeeded: 0, failed: 0, cancelled: 0, missed: 0 },
     ...{ isWhole: false, endedMs: null },
@@ -30,51 +30,51 @@ export function isBatch(id: string): boolean {
 
 /** Adds the runs created by one part of the request. */
 export function addToBatch(
-  applying: Applying,
+  applying: ApplyContext,
   id: string,
   { made, isLast }: { readonly made: number; readonly isLast: boolean },
 ): void {
   const { state, loggedMs } = applying;
   const row = state.get<BatchRow>(keys.batch(id));
   if (row === undefined) return;
-  const untilMs = row.createdMs + CALL_MS;
+  const untilMs = row.createdMs + PARTS_TIMEOUT_MS;
   const isAwaited = state.has(keys.later(untilMs, id));
-  if (isLast && isAwaited) removeLater(applying, id, untilMs);
-  if (!isLast && !isAwaited && untilMs > loggedMs) addLater(applying, id, untilMs);
-  change(applying, id, { ...row, runs: row.runs + made, isWhole: row.isWhole || isLast });
+  if (isLast && isAwaited) removeTimer(applying, id, untilMs);
+  if (!isLast && !isAwaited && untilMs > loggedMs) addTimer(applying, id, untilMs);
+  storeBatch(applying, id, { ...row, runs: row.runs + made, isWhole: row.isWhole || isLast });
 }
 
 /** Counts a run that has ended or is deleted with its job. */
-export function countInBatch(applying: Applying, { batch, state: end }: RunRow): void {
+export function countInBatch(applying: ApplyContext, { batch, state: end }: RunRow): void {
   const row = batch === undefined ? undefined : applying.state.get<BatchRow>(keys.batch(batch));
   if (batch === undefined || row === undefined) return;
   const field = end === 'partially-failed' ? 'failed' : end;
   const counted = field === 'succeeded' || field === 'failed' || field === 'missed' ? field : 'cancelled';
-  change(applying, batch, { ...row, [counted]: row[counted] + 1 });
+  storeBatch(applying, batch, { ...row, [counted]: row[counted] + 1 });
 }
 
 /** Handles a batch's timer: deletes an ended batch, or stops waiting for further parts. */
-export function endBatchTime(applying: Applying, id: string): void {
+export function onBatchTimer(applying: ApplyContext, id: string): void {
   const { state, loggedMs, events } = applying;
   const row = state.get<BatchRow>(keys.batch(id));
-  const untilMs = row === undefined ? null : timeOf(row);
+  const untilMs = row === undefined ? null : timerOf(row);
   if (row === undefined || untilMs === null || untilMs > loggedMs)
     return void events.push({ type: 'later', id, atMs: untilMs });
-  removeLater(applying, id, untilMs);
+  removeTimer(applying, id, untilMs);
   if (row.isWhole) state.delete(keys.batch(id));
-  else change(applying, id, { ...row, isWhole: true });
+  else storeBatch(applying, id, { ...row, isWhole: true });
 }
 
 /** Returns the time of the batch's row in `later/…`, or null if it has none. */
-function timeOf({ isWhole, createdMs, endedMs }: BatchRow): number | null {
-  if (!isWhole) return createdMs + CALL_MS;
-  return endedMs === null ? null : endedMs + KEPT_MS;
+function timerOf({ isWhole, createdMs, endedMs }: BatchRow): number | null {
+  if (!isWhole) return createdMs + PARTS_TIMEOUT_MS;
+  return endedMs === null ? null : endedMs + RETENTION_MS;
 }
 
-function change(applying: Applying, id: string, row: BatchRow): void {
+function storeBatch(applying: ApplyContext, id: string, row: BatchRow): void {
   const { state, loggedMs } = applying;
   const { runs, succeeded, failed, cancelled, missed, isWhole, endedMs } = row;
   const hasEnded = endedMs === null && isWhole && succeeded + failed + cancelled + missed === runs;
   state.put(keys.batch(id), hasEnded ? { ...row, endedMs: loggedMs } : row);
-  if (hasEnded) addLater(applying, id, loggedMs + KEPT_MS);
+  if (hasEnded) addTimer(applying, id, loggedMs + RETENTION_MS);
 }

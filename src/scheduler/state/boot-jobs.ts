@@ -7,9 +7,9 @@ import type { Job } from '../../jobs/job.ts';
 import { hasExecutor } from '../../jobs/node-executors.ts';
 import { matchesTags, parseTags } from '../../jobs/placement.ts';
 import { CAUSE } from '../../jobs/run.ts';
-import { startsBy } from '../../jobs/starts-by.ts';
+import { triggersOf } from '../../jobs/starts-by.ts';
 import { createRun } from './apply-runs.ts';
-import { type Applying, jobRow, patchRun } from './applying.ts';
+import { type ApplyContext, jobRow, patchRun } from './applying.ts';
 import { BOOT, childrenOf } from './children.ts';
 import { contain } from './quarantine.ts';
 import type { JobRow, NodeRow } from './rows.ts';
@@ -20,13 +20,13 @@ export const BOOT_JOBS_MAX = 200;
 
 /** Returns an error message if the job would exceed `BOOT_JOBS_MAX`. `uid` is set for an existing job. */
 export function tooManyBootJobs(state: State, job: Job, uid: string | undefined): string | undefined {
-  if (!startsBy(job).isOnBoot) return undefined;
+  if (!triggersOf(job).isOnBoot) return undefined;
   const jobs = childrenOf({ state }, BOOT);
   if (jobs.length < BOOT_JOBS_MAX || (uid !== undefined && jobs.includes(uid))) return undefined;
   return `${BOOT_JOBS_MAX} jobs have the schedule @reboot already: delete one first`;
 }
 
-export function startBootJobs(applying: Applying, node: NodeRow): void {
+export function startBootJobs(applying: ApplyContext, node: NodeRow): void {
   for (const uid of childrenOf(applying, BOOT)) {
     const row = jobRow(applying.state, uid);
     if (row === undefined || !runsOn(row, node, applying.loggedMs)) continue;

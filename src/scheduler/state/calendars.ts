@@ -3,7 +3,7 @@
  * leader replans it, so past decisions stay valid and moved times can still be found.
  */
 import type { Job } from '../../jobs/job.ts';
-import type { Exceptions } from '../../jobs/reading.ts';
+import type { ScheduleExceptions } from '../../jobs/reading.ts';
 import type { RowSource } from './reader.ts';
 import type { CalendarRecord, RecordRow } from './record-rows.ts';
 import { keys } from './row-keys.ts';
@@ -16,7 +16,7 @@ const EARLIER_MAX = 10;
 type Source = Pick<RowSource, 'get'>;
 
 /** Returns a version number for a calendar change: its logged time, or slightly later to keep it unique. */
-export function nextChange(
+export function nextCalendarVersion(
   { calendarsChanged = 0 }: Pick<MetaRow, 'calendarsChanged'>,
   loggedMs: number,
   known?: CalendarRecord,
@@ -62,7 +62,7 @@ export function countCalendars(state: Pick<State, 'meta'>, job: CalendarFields, 
   state.meta = { ...state.meta, calendarJobs: Object.fromEntries(counts) };
 }
 
-export function isCalendarNamed({ calendarJobs = {} }: Pick<MetaRow, 'calendarJobs'>, name: string): boolean {
+export function isCalendarInUse({ calendarJobs = {} }: Pick<MetaRow, 'calendarJobs'>, name: string): boolean {
   return Object.hasOwn(calendarJobs, name);
 }
 
@@ -72,13 +72,16 @@ export function calendarsOf({ calendars, blackout }: CalendarFields): readonly s
 }
 
 /** Returns each calendar's current version, or 0 if it does not exist. */
-export function versionsNow(source: Source, names: readonly string[]): NonNullable<Exceptions['calendars']> {
+export function currentVersions(
+  source: Source,
+  names: readonly string[],
+): NonNullable<ScheduleExceptions['calendars']> {
   return Object.fromEntries(names.map((name) => [name, calendarRow(source, name)?.version ?? 0]));
 }
 
 /** Whether one of its calendars has changed since a job was planned. */
-export function isOutdated(source: Source, { calendars = {} }: Exceptions = {}): boolean {
-  const now = versionsNow(source, Object.keys(calendars));
+export function isOutdated(source: Source, { calendars = {} }: ScheduleExceptions = {}): boolean {
+  const now = currentVersions(source, Object.keys(calendars));
   return Object.entries(calendars).some(([name, version]) => now[name] !== version);
 }
 

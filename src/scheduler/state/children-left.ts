@@ -4,40 +4,40 @@
  *
  *   a run succeeds ─► the first children ─► trigger/<n> ─► start-children ─► start-children ─► gone
  */
-import { isOneAtATime } from '../../jobs/job.ts';
-import { type Applying, statusRow } from './applying.ts';
+import { forbidsOverlap } from '../../jobs/job.ts';
+import { type ApplyContext, statusRow } from './applying.ts';
 import { isAtLevel } from './feature-level.ts';
 import type { TriggerCounts, TriggerRow } from './queue-rows.ts';
 import { keys } from './row-keys.ts';
 import type { JobRow } from './rows.ts';
 import type { State } from './state.ts';
-import type { Arrival } from './status-row.ts';
+import type { ParentRunEnd } from './status-row.ts';
 
 const STARTED_PER_ENTRY = 50;
 
 /** Returns the number of trigger rows. */
-export function triggersLeft({ meta }: Pick<State, 'meta'>): number {
+export function pendingTriggers({ meta }: Pick<State, 'meta'>): number {
   return meta.triggers === undefined ? 0 : meta.triggers.next - meta.triggers.first;
 }
 
-export function mayStartChild({ state, work }: Applying): boolean {
+export function mayStartChild({ state, work }: ApplyContext): boolean {
   return work.children < STARTED_PER_ENTRY || !isAtLevel(state, 9);
 }
 
 /** Charges a child to the entry's budget, including the active runs that its overlap check examines. */
-export function countChild({ state, work }: Applying, { uid, job }: JobRow): void {
-  work.children += 1 + (isOneAtATime(job) ? statusRow(state, uid).openRuns : 0);
+export function countChild({ state, work }: ApplyContext, { uid, job }: JobRow): void {
+  work.children += 1 + (forbidsOverlap(job) ? statusRow(state, uid).openRuns : 0);
 }
 
-export function leaveTrigger({ state }: Applying, ended: Arrival, children: readonly string[]): void {
+export function deferChildren({ state }: ApplyContext, ended: ParentRunEnd, children: readonly string[]): void {
   const { first, next } = state.meta.triggers ?? { first: 0, next: 0 };
   state.create(keys.trigger(next), { type: 'trigger', ended, children });
   state.meta = { ...state.meta, triggers: { first, next: next + 1 } };
 }
 
 /** Processes trigger rows in order. `start` returns the children that did not fit into this entry. */
-export function workOffTriggers({ state }: Applying, start: (trigger: TriggerRow) => readonly string[]): void {
-  while (triggersLeft(state) > 0) {
+export function drainTriggers({ state }: ApplyContext, start: (trigger: TriggerRow) => readonly string[]): void {
+  while (pendingTriggers(state) > 0) {
     const { first, next } = state.meta.triggers as TriggerCounts;
     const trigger = state.get<TriggerRow>(keys.trigger(first)) as TriggerRow;
     const children = start(trigger);

@@ -3,8 +3,8 @@
  * When an ephemeral parent is deleted, its list is kept under its name for the next job of that name.
  */
 import type { Job } from '../../jobs/job.ts';
-import { startsBy } from '../../jobs/starts-by.ts';
-import { type Applying, jobRow, patchStatus, statusRow } from './applying.ts';
+import { triggersOf } from '../../jobs/starts-by.ts';
+import { type ApplyContext, jobRow, patchStatus, statusRow } from './applying.ts';
 import { isAtLevel } from './feature-level.ts';
 import { keys } from './row-keys.ts';
 import type { JobRow, NameRow, OrphansRow } from './rows.ts';
@@ -15,60 +15,61 @@ import { NEW_STATUS } from './status-row.ts';
 export const BOOT = '@reboot';
 
 function listsOf(job: Job): readonly string[] {
-  const { parents, isOnBoot } = startsBy(job);
+  const { parents, isOnBoot } = triggersOf(job);
   return isOnBoot ? [...parents, BOOT] : parents;
 }
 
-export function attachToParent(applying: Applying, row: Pick<JobRow, 'uid' | 'job'>): void {
+export function attachToParent(applying: ApplyContext, row: Pick<JobRow, 'uid' | 'job'>): void {
   for (const parent of listsOf(row.job)) {
     const children = childrenOf(applying, parent);
-    if (!children.includes(row.uid)) keepChildren(applying, parent, [...children, row.uid]);
+    if (!children.includes(row.uid)) storeChildren(applying, parent, [...children, row.uid]);
   }
 }
 
-export function detachFromParent(applying: Applying, row: Pick<JobRow, 'uid' | 'job'>): void {
+export function detachFromParent(applying: ApplyContext, row: Pick<JobRow, 'uid' | 'job'>): void {
   for (const parent of listsOf(row.job)) {
     const children = childrenOf(applying, parent).filter((child) => child !== row.uid);
-    keepChildren(applying, parent, children);
+    storeChildren(applying, parent, children);
   }
 }
 
 /** Removes and returns the children left by an earlier job of this name. */
-export function adoptOrphans({ state }: Applying, name: string): readonly string[] {
+export function adoptOrphans({ state }: ApplyContext, name: string): readonly string[] {
   const orphans = orphansOf(state, name);
-  keepOrphans(state, name, []);
+  storeOrphans(state, name, []);
   return orphans.length === 0 ? NEW_STATUS.children : orphans;
 }
 
 /** Keeps the children of a deleted job under its name. */
-export function leaveChildren({ state }: Applying, name: string, children: readonly string[]): void {
-  keepOrphans(state, name, children);
+export function orphanChildren({ state }: ApplyContext, name: string, children: readonly string[]): void {
+  storeOrphans(state, name, children);
 }
 
 /** Maximum number of ancestors that a put examines. Since feature level 9. */
-const ABOVE_MAX = 1_000;
+const ANCESTORS_MAX = 1_000;
 
 /** Returns an error message if the parents form a cycle. Works by name, since a new job may adopt orphans. */
-export function ringAbove(state: State, job: Job): string | undefined {
+export function findDependencyCycle(state: State, job: Job): string | undefined {
   const isBounded = isAtLevel(state, 9);
   /** Maps each ancestor to the child through which it was found. */
-  const above = new Map(startsBy(job).parents.map((parent) => [parent, job.name]));
-  for (const one of above.keys()) {
-    if (one === job.name) return `descends from '${job.name}' itself${isBounded ? `: ${ringText(above, one)}` : ''}`;
-    if (isBounded && above.size > ABOVE_MAX) return `has more than ${ABOVE_MAX} jobs above it`;
+  const ancestors = new Map(triggersOf(job).parents.map((parent) => [parent, job.name]));
+  for (const one of ancestors.keys()) {
+    if (one === job.name)
+      return `descends from '${job.name}' itself${isBounded ? `: ${formatCycle(ancestors, one)}` : ''}`;
+    if (isBounded && ancestors.size > ANCESTORS_MAX) return `has more than ${ANCESTORS_MAX} jobs above it`;
     const uid = state.get<NameRow>(keys.name(one))?.uid;
-    const parents = uid === undefined ? [] : startsBy((jobRow(state, uid) as JobRow).job).parents;
-    for (const parent of parents) if (!above.has(parent)) above.set(parent, one);
+    const parents = uid === undefined ? [] : triggersOf((jobRow(state, uid) as JobRow).job).parents;
+    for (const parent of parents) if (!ancestors.has(parent)) ancestors.set(parent, one);
   }
   return undefined;
 }
 
 /** Formats a cycle as `a → b → c → a`, where each job starts the next. */
-function ringText(childOf: ReadonlyMap<string, string>, name: string): string {
-  const ring = [name];
-  do ring.push(childOf.get(ring.at(-1) as string) as string);
-  while (ring.at(-1) !== name);
-  return ring.join(' → ');
+function formatCycle(childOf: ReadonlyMap<string, string>, name: string): string {
+  const cycle = [name];
+  do cycle.push(childOf.get(cycle.at(-1) as string) as string);
+  while (cycle.at(-1) !== name);
+  return cycle.join(' → ');
 }
 
 /** The jobs that may start when a run of this job has ended. */
@@ -76,14 +77,14 @@ export function startedBy(state: State, uid: string): readonly string[] {
   return statusRow(state, uid).children;
 }
 
-export function childrenOf({ state }: Pick<Applying, 'state'>, parent: string): readonly string[] {
+export function childrenOf({ state }: Pick<ApplyContext, 'state'>, parent: string): readonly string[] {
   const name = state.get<NameRow>(keys.name(parent));
   return name === undefined ? orphansOf(state, parent) : statusRow(state, name.uid).children;
 }
 
-function keepChildren({ state }: Applying, parent: string, children: readonly string[]): void {
+function storeChildren({ state }: ApplyContext, parent: string, children: readonly string[]): void {
   const name = state.get<NameRow>(keys.name(parent));
-  if (name === undefined) keepOrphans(state, parent, children);
+  if (name === undefined) storeOrphans(state, parent, children);
   else patchStatus(state, name.uid, { children });
 }
 
@@ -93,7 +94,7 @@ function orphansOf(state: State, name: string): readonly string[] {
   return state.get<OrphansRow>(keys.orphans(name))?.children ?? [];
 }
 
-function keepOrphans(state: State, name: string, children: readonly string[]): void {
+function storeOrphans(state: State, name: string, children: readonly string[]): void {
   const change = Math.sign(children.length) - Math.sign(orphansOf(state, name).length);
   if (children.length > 0) state.put(keys.orphans(name), { type: 'orphans', children });
   else if (change < 0) state.delete(keys.orphans(name));

@@ -6,15 +6,15 @@ import type { Finish } from '../../jobs/execution.ts';
 import type { FireReason } from '../../jobs/fire.ts';
 import type { ShortJob } from '../../jobs/job.ts';
 import type { MachineStart } from '../../jobs/machine-start.ts';
-import type { Reading } from '../../jobs/reading.ts';
-import type { Lack, RunChange } from '../../jobs/run.ts';
-import type { RunTerms } from '../../jobs/run-terms.ts';
+import type { ScheduleSettings } from '../../jobs/reading.ts';
+import type { NodeShortage, RunOverrides } from '../../jobs/run.ts';
+import type { EnqueueOptions } from '../../jobs/run-terms.ts';
 import type { LimitChange } from '../../jobs/shared-limit.ts';
 import type { Undelivered } from '../../messages/message.ts';
-import type { Wish } from '../../messages/wishes.ts';
-import type { Note } from './audit-rows.ts';
+import type { NotificationSubscription } from '../../messages/wishes.ts';
+import type { AuditNote } from './audit-rows.ts';
 import { checkVersion } from './feature-level.ts';
-import type { EarlierResults, Expecting, ManyRuns, PauseChange, RequestKey } from './intent.ts';
+import type { ImportedResults, ManyRuns, PauseChange, RequestKey, VersionCondition } from './intent.ts';
 import type { RecordChange } from './record-rows.ts';
 import type { RestoreStep } from './restored.ts';
 import type { ClusterSettings } from './settings.ts';
@@ -43,7 +43,7 @@ export interface FireItem {
   /** For a `run` link; empty if the run must wait for a slot. */
   readonly targets: readonly Target[];
   /** Why there are no targets. Since feature level 4. */
-  readonly lack?: Lack;
+  readonly lack?: NodeShortage;
   /** The success deadline, if the job specifies it as a time of day. Since feature level 7. */
   readonly succeedByMs?: number;
   /** For a scheduled job with parents: the start of that day in the job's time zone. Since feature level 9. */
@@ -63,7 +63,7 @@ export interface Closing {
 }
 
 /** Opens a job's new generation. */
-export interface Opening extends Reading {
+export interface Opening extends ScheduleSettings {
   readonly nextMs: number | null;
   /** Times after this are due even if they precede the put. Defaults to the time of the put. Since feature level 9. */
   readonly fromMs?: number;
@@ -88,7 +88,7 @@ export interface Replan {
 }
 
 /** The position of a backfilled time within the job's fire history. */
-export interface FillPlace {
+export interface BackfillPosition {
   /** The range that contains the time, as the leader saw it. */
   readonly firstMs: number;
   readonly count: number;
@@ -120,7 +120,7 @@ export type Command =
       readonly request: RequestKey;
       readonly name: string;
       readonly uid: string;
-    } & Expecting)
+    } & VersionCondition)
   | ({
       readonly type: 'toggle-job';
       readonly nowMs: number;
@@ -130,7 +130,7 @@ export type Command =
       readonly disabled?: boolean;
       readonly closing: Closing;
       readonly opening: Opening;
-    } & Expecting)
+    } & VersionCondition)
   | {
       readonly type: 'run-job';
       readonly nowMs: number;
@@ -140,15 +140,15 @@ export type Command =
       readonly requestId: string;
       readonly targets: readonly Target[];
       /** Since feature level 4. */
-      readonly change?: RunChange;
+      readonly change?: RunOverrides;
       /** The time that a backfill covers. Since feature level 4. */
       readonly scheduledAtMs?: number;
       /** Set for a backfill of a time that already has an outcome. Since feature level 7. */
-      readonly place?: FillPlace;
+      readonly place?: BackfillPosition;
       /** The run was triggered by a NATS message or a webhook. Since feature level 9. */
       readonly isEvent?: true;
       /** Since feature level 9. */
-      readonly terms?: RunTerms;
+      readonly terms?: EnqueueOptions;
     }
   /** One part of a batch. Since feature level 9. */
   | ({
@@ -185,13 +185,18 @@ export type Command =
   /** Since feature level 8. */
   | ({ readonly type: 'set-record'; readonly nowMs: number; readonly request: RequestKey } & RecordChange)
   /** Since feature level 8. */
-  | { readonly type: 'note'; readonly nowMs: number; readonly request: RequestKey; readonly notes: readonly Note[] }
+  | {
+      readonly type: 'note';
+      readonly nowMs: number;
+      readonly request: RequestKey;
+      readonly notes: readonly AuditNote[];
+    }
   /** Imports job counters from another scheduler. Since feature level 8. */
   | {
       readonly type: 'note-results';
       readonly nowMs: number;
       readonly request: RequestKey;
-      readonly results: readonly EarlierResults[];
+      readonly results: readonly ImportedResults[];
     }
   /** Since feature level 8. */
   | { readonly type: 'forget-runs'; readonly nowMs: number; readonly request: RequestKey; readonly name: string }
@@ -221,7 +226,7 @@ export type Command =
   | {
       readonly type: 'expire';
       readonly nowMs: number;
-      readonly waits: readonly { run: string; ordinal: number | null; lack?: Lack }[];
+      readonly waits: readonly { run: string; ordinal: number | null; lack?: NodeShortage }[];
       /** The waits come from a backup and end regardless of their deadline. Since feature level 8. */
       readonly isRestored?: true;
     }
@@ -281,7 +286,7 @@ export type Command =
   /**
    * The subscriptions of the leader's notification rules. This command and the next two exist since feature level 7.
    */
-  | { readonly type: 'note-wishes'; readonly nowMs: number; readonly wishes: readonly Wish[] }
+  | { readonly type: 'note-wishes'; readonly nowMs: number; readonly wishes: readonly NotificationSubscription[] }
   /** Delivery results by notification key. `undelivered` lists the failed channels, or is null if unknown. */
   | {
       readonly type: 'settle-messages';

@@ -3,19 +3,19 @@
  */
 import { partsOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
-import { type Applying, linkedRun, patchRun, patchStatus, statusRow } from './applying.ts';
-import { addLater, removeLater } from './later.ts';
-import { forgetAside, listAside } from './requests.ts';
+import { type ApplyContext, linkedRun, patchRun, patchStatus, statusRow } from './applying.ts';
+import { addTimer, removeTimer } from './later.ts';
+import { dropUnlistedResponse, relistResponse } from './requests.ts';
 import { keys } from './row-keys.ts';
 import { NEVER_MS, type RunRow } from './rows.ts';
 
 /** Moves a delayed run to its job's active runs. The caller creates its wait. */
-export function endDelay(applying: Applying, before: RunRow): RunRow {
+export function endDelay(applying: ApplyContext, before: RunRow): RunRow {
   const { state, loggedMs } = applying;
   const { id, beginsMs = 0 } = before;
   const [uid, key] = partsOfRun(id);
   const [newer, older] = [linkedRun(state, uid, before.newer), linkedRun(state, uid, before.older)];
-  removeLater(applying, id, beginsMs);
+  removeTimer(applying, id, beginsMs);
   if (newer !== null) patchRun(state, uid, newer, { older });
   if (older !== null) patchRun(state, uid, older, { newer });
   const { delayedRuns, delayedHead, openRuns, openHead: head, backfills } = statusRow(state, uid);
@@ -28,7 +28,7 @@ export function endDelay(applying: Applying, before: RunRow): RunRow {
     openHead: key,
     backfills: backfills + (before.cause === CAUSE.backfill ? 1 : 0),
   });
-  if (before.request !== undefined) listAside(applying, before.request);
+  if (before.request !== undefined) relistResponse(applying, before.request);
   // A run that waited in a serial queue has no start time of its own.
   const begunMs = beginsMs === NEVER_MS ? loggedMs : beginsMs;
   const run: RunRow = { ...before, state: 'pending', beginsMs: begunMs, newer: null, older: openHead };
@@ -36,15 +36,15 @@ export function endDelay(applying: Applying, before: RunRow): RunRow {
   return run;
 }
 
-export function putOff(applying: Applying, { id, beginsMs = 0 }: RunRow, untilMs: number): void {
-  removeLater(applying, id, beginsMs);
-  addLater(applying, id, untilMs);
+export function postponeRun(applying: ApplyContext, { id, beginsMs = 0 }: RunRow, untilMs: number): void {
+  removeTimer(applying, id, beginsMs);
+  addTimer(applying, id, untilMs);
   patchRun(applying.state, ...partsOfRun(id), { beginsMs: untilMs });
 }
 
 /** Removes a delayed run of a deleted job. */
-export function dropDelayed(applying: Applying, { id, beginsMs = 0, request }: RunRow): void {
-  removeLater(applying, id, beginsMs);
-  if (request !== undefined) forgetAside(applying, request);
+export function dropDelayed(applying: ApplyContext, { id, beginsMs = 0, request }: RunRow): void {
+  removeTimer(applying, id, beginsMs);
+  if (request !== undefined) dropUnlistedResponse(applying, request);
   applying.state.delete(keys.run(...partsOfRun(id)));
 }

@@ -1,34 +1,37 @@
 /** Handles due timers: delayed runs start waiting for a slot, run keys are released and batches expire. */
 import { partsOfRun } from '../../jobs/ids.ts';
-import { isOneAtATime } from '../../jobs/job.ts';
+import { forbidsOverlap } from '../../jobs/job.ts';
 import { CAUSE } from '../../jobs/run.ts';
-import { endRun, isForbidden, makeWay } from './apply-ends.ts';
-import { lookForPlace } from './apply-runs.ts';
-import { type Applying, jobRow, patchRun, patchStatus, runRow, statusRow } from './applying.ts';
-import { endBatchTime, isBatch } from './batches.ts';
-import { endDelay, putOff } from './delayed-runs.ts';
+import { endRun, isForbidden, prepareExclusiveRun } from './apply-ends.ts';
+import { startWaiting } from './apply-runs.ts';
+import { type ApplyContext, jobRow, patchRun, patchStatus, runRow, statusRow } from './applying.ts';
+import { isBatch, onBatchTimer } from './batches.ts';
+import { endDelay, postponeRun } from './delayed-runs.ts';
 import { isAtLevel } from './feature-level.ts';
 import { contain, containUnlessSuspended } from './quarantine.ts';
 import { RESTORED } from './restored.ts';
 import { keys } from './row-keys.ts';
 import { NEVER_MS, type RunRow } from './rows.ts';
-import { endTime, isKey } from './run-keys.ts';
-import { enterLine } from './run-lines.ts';
+import { isKey, onKeyTimer } from './run-keys.ts';
+import { joinQueue } from './run-lines.ts';
 
 /** A blocked run is rechecked after the longer of this and a tenth of its age, since each check costs an entry. */
-const AGAIN_MS = 1_000;
-const AGAIN_SHARE = 0.1;
+const RECHECK_MS = 1_000;
+const RECHECK_SHARE = 0.1;
 
-export function endDelays(applying: Applying, ids: readonly string[]): void {
+export function endDelays(applying: ApplyContext, ids: readonly string[]): void {
   for (const id of ids) {
-    if (isBatch(id)) contain(applying, undefined, () => endBatchTime(applying, id));
-    else containUnlessSuspended(applying, partsOfRun(id)[0], () => (isKey(id) ? endTime : begin)(applying, id));
+    if (isBatch(id)) contain(applying, undefined, () => onBatchTimer(applying, id));
+    else
+      containUnlessSuspended(applying, partsOfRun(id)[0], () =>
+        (isKey(id) ? onKeyTimer : releaseDelayed)(applying, id),
+      );
   }
   applying.events.push({ type: 'delays-ended' });
 }
 
 /** Ends a run's delay. Two leaders may both propose this; the first wins. */
-function begin(applying: Applying, id: string): void {
+function releaseDelayed(applying: ApplyContext, id: string): void {
   const { state, loggedMs, events } = applying;
   const [uid, key] = partsOfRun(id);
   const job = jobRow(state, uid);
@@ -38,25 +41,25 @@ function begin(applying: Applying, id: string): void {
     return void events.push({ type: 'later', id, atMs });
   // The cluster that made the backup may have run it.
   if (atMs <= (state.meta.restored?.untilMs ?? 0)) return endRun(applying, endDelay(applying, run), 'missed', RESTORED);
-  const againMs = loggedMs + Math.max(AGAIN_MS, Math.floor(AGAIN_SHARE * (loggedMs - run.createdMs)));
+  const recheckMs = loggedMs + Math.max(RECHECK_MS, Math.floor(RECHECK_SHARE * (loggedMs - run.createdMs)));
   const isGathered = run.cause === CAUSE.event && run.change?.node === undefined;
   // The run keeps gathering events meanwhile.
   if (isGathered && isForbidden(state, job))
-    return putOff(applying, run, Math.max(loggedMs + (job.job.gatherMs ?? 0), againMs));
+    return postponeRun(applying, run, Math.max(loggedMs + (job.job.gatherMs ?? 0), recheckMs));
   // A scheduled run is delayed if its job was edited during the jitter.
   const isScheduled = run.cause === CAUSE.schedule && run.line === undefined;
-  if (isScheduled && isOneAtATime(job.job) && statusRow(state, uid).queued !== null)
-    return putOff(applying, run, againMs);
+  if (isScheduled && forbidsOverlap(job.job) && statusRow(state, uid).queued !== null)
+    return postponeRun(applying, run, recheckMs);
   // A run that was accepted into a queue waits for its turn there, even if its job has changed to `replace` since.
-  const isInLine = run.line !== undefined && isAtLevel(state, 10);
-  const isReplacing = isGathered && !isInLine && job.job.concurrency === 'replace';
-  if ((isScheduled || isReplacing) && makeWay(applying, job)) {
+  const isInQueue = run.line !== undefined && isAtLevel(state, 10);
+  const isReplacing = isGathered && !isInQueue && job.job.concurrency === 'replace';
+  if ((isScheduled || isReplacing) && prepareExclusiveRun(applying, job)) {
     // Reread the row: cancelling a run may have changed this run's list neighbours.
     endDelay(applying, runRow(state, id));
     patchStatus(state, uid, { queued: key });
     return void patchRun(state, uid, key, { reason: 'overlap' });
   }
-  if (enterLine(state, run)) return lookForPlace(applying, job, endDelay(applying, run));
+  if (joinQueue(state, run)) return startWaiting(applying, job, endDelay(applying, run));
   patchRun(state, uid, key, { reason: 'overlap', linedUpMs: loggedMs });
-  putOff(applying, run, NEVER_MS);
+  postponeRun(applying, run, NEVER_MS);
 }

@@ -2,33 +2,34 @@
 import type { FireReason } from '../../jobs/fire.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
-import { type Applying, linkedRun, patchRun, patchStatus, statusRow } from './applying.ts';
+import { type ApplyContext, linkedRun, patchRun, patchStatus, statusRow } from './applying.ts';
 import { isAtLevel } from './feature-level.ts';
 import { resolveFire } from './fires.ts';
-import { judgeJob } from './job-status.ts';
+import { statusAfterRun } from './job-status.ts';
 import { trimRuns } from './keep-runs.ts';
-import { endFill } from './made-up.ts';
+import { endBackfill } from './made-up.ts';
 import { keys } from './row-keys.ts';
 import type { JobRow, RunRow } from './rows.ts';
 import type { StatusRow } from './status-row.ts';
-import { ledgerTimeOf } from './triggers.ts';
+import { fireTimeOf } from './triggers.ts';
 
 type Ended = RunRow & { readonly finishedMs: number; readonly reason: FireReason };
 
 /** Resolves the fire of a run that never started. A started run's fire was resolved by its first attempt. */
-export function recordOutcome(applying: Applying, uid: string, run: Ended): void {
+export function recordOutcome(applying: ApplyContext, uid: string, run: Ended): void {
   const { state: end, hasStarted, reason } = run;
-  const isStoppedUnbegun = !hasStarted && (end === 'cancelled' || (end !== 'missed' && isAtLevel(applying.state, 5)));
-  const ledgerMs = ledgerTimeOf(run);
+  const wasCancelledUnstarted =
+    !hasStarted && (end === 'cancelled' || (end !== 'missed' && isAtLevel(applying.state, 5)));
+  const ledgerMs = fireTimeOf(run);
   if (ledgerMs !== null && end === 'missed')
     resolveFire(applying, uid, ledgerMs, { outcome: 'missed', reason, latenessMs: null });
-  if (ledgerMs !== null && isStoppedUnbegun)
+  if (ledgerMs !== null && wasCancelledUnstarted)
     resolveFire(applying, uid, ledgerMs, { outcome: 'skipped', reason: 'stopped', latenessMs: null });
-  if (run.isFilling === true) endFill(applying, uid, run);
+  if (run.isFilling === true) endBackfill(applying, uid, run);
 }
 
 /** Moves the run from the active list to the finished list, and applies retention. */
-export function listAsEnded(applying: Applying, job: JobRow, run: Ended): StatusRow {
+export function listAsEnded(applying: ApplyContext, job: JobRow, run: Ended): StatusRow {
   const { state } = applying;
   const { finishedMs, state: end } = run;
   const [uid, key] = partsOfRun(run.id);
@@ -45,6 +46,6 @@ export function listAsEnded(applying: Applying, job: JobRow, run: Ended): Status
     backfills: status.backfills - (run.cause === CAUSE.backfill ? 1 : 0),
     queued: status.queued === key ? null : status.queued,
     ...trimRuns(applying, job, { ...status, finishedNext }),
-    ...judgeJob(applying, job, status, run),
+    ...statusAfterRun(applying, job, status, run),
   });
 }

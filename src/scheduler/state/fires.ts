@@ -6,7 +6,7 @@
  *   status.fireHead ─► [open 12:03] ─older─► [ran 11:00…12:02, 63] ─older─► [missed 10:58…10:59, 2] ◄─ status.fireTail
  */
 import type { FireOutcome, FireReason } from '../../jobs/fire.ts';
-import { type Applying, patchStatus, statusRow } from './applying.ts';
+import { type ApplyContext, patchStatus, statusRow } from './applying.ts';
 import { isAtLevel } from './feature-level.ts';
 import { keys } from './row-keys.ts';
 import type { FireRow } from './rows.ts';
@@ -27,11 +27,11 @@ const ROWS_MAX = 20_000;
 const EXPIRED_ROWS_PER_FIRE = 2;
 
 /** Appends a fire, merging it into the newest row if possible. */
-export function appendFire(applying: Applying, uid: string, generation: number, fire: NewFire): void {
+export function appendFire(applying: ApplyContext, uid: string, generation: number, fire: NewFire): void {
   const { state, index } = applying;
   const { fireHead } = statusRow(state, uid);
   const head = fireHead === null ? undefined : fireRow(state, uid, fireHead);
-  if (head !== undefined && fire.outcome !== 'open' && isAlike(head, { ...fire, generation })) {
+  if (head !== undefined && fire.outcome !== 'open' && canMerge(head, { ...fire, generation })) {
     state.put(keys.fire(uid, head.firstMs), {
       ...head,
       lastMs: fire.lastMs,
@@ -61,9 +61,9 @@ export function appendFire(applying: Applying, uid: string, generation: number, 
 
 /** Sets the outcome of an open fire. Does nothing if the fire is not open. */
 export function resolveFire(
-  applying: Applying,
+  applying: ApplyContext,
   uid: string,
-  nominalMs: number,
+  scheduledMs: number,
   end: {
     readonly outcome: 'ran' | 'skipped' | 'missed';
     readonly reason: FireReason;
@@ -71,24 +71,24 @@ export function resolveFire(
   },
 ): void {
   const { state, index, events } = applying;
-  const open = state.get<FireRow>(keys.fire(uid, nominalMs));
+  const open = state.get<FireRow>(keys.fire(uid, scheduledMs));
   if (open === undefined || open.outcome !== 'open') return;
-  events.push({ type: 'fired', uid, firstMs: nominalMs, count: 1, outcome: end.outcome, reason: end.reason });
-  foldIn(state, uid, { ...open, ...end, lastIndex: index });
+  events.push({ type: 'fired', uid, firstMs: scheduledMs, count: 1, outcome: end.outcome, reason: end.reason });
+  storeMerged(state, uid, { ...open, ...end, lastIndex: index });
 }
 
 /** Stores a row, merged with any matching neighbours. */
-export function foldIn(state: State, uid: string, alone: FireRow): void {
+export function storeMerged(state: State, uid: string, alone: FireRow): void {
   let row = alone;
   const older = row.older === null ? undefined : fireRow(state, uid, row.older);
-  if (older !== undefined && isAlike(older, row)) row = join(state, uid, older, row);
+  if (older !== undefined && canMerge(older, row)) row = mergeRows(state, uid, older, row);
   const newer = row.newer === null ? undefined : fireRow(state, uid, row.newer);
-  if (newer !== undefined && isAlike(row, newer)) row = join(state, uid, row, newer);
+  if (newer !== undefined && canMerge(row, newer)) row = mergeRows(state, uid, row, newer);
   state.put(keys.fire(uid, row.firstMs), row);
 }
 
 /** Merges two neighbours under the older one's key. The caller stores the result. */
-function join(state: State, uid: string, older: FireRow, newer: FireRow): FireRow {
+function mergeRows(state: State, uid: string, older: FireRow, newer: FireRow): FireRow {
   state.delete(keys.fire(uid, newer.firstMs));
   const after = newer.newer === null ? undefined : fireRow(state, uid, newer.newer);
   if (after !== undefined) state.put(keys.fire(uid, after.firstMs), { ...after, older: older.firstMs });
@@ -103,7 +103,7 @@ function join(state: State, uid: string, older: FireRow, newer: FireRow): FireRo
   };
 }
 
-function dropExpired(applying: Applying, uid: string): void {
+function dropExpired(applying: ApplyContext, uid: string): void {
   const { state, loggedMs } = applying;
   for (let dropped = 0; dropped < EXPIRED_ROWS_PER_FIRE; dropped += 1) {
     const { fireHead, fireTail } = statusRow(state, uid);
@@ -129,7 +129,7 @@ function numberOf(row: FireRow | undefined): number {
 type Kind = Pick<FireRow, 'outcome' | 'reason' | 'generation' | 'isMadeUp' | 'fills'>;
 
 /** Whether two neighbouring rows can be merged. */
-export function isAlike(left: Kind, right: Kind): boolean {
+export function canMerge(left: Kind, right: Kind): boolean {
   return (
     left.outcome !== 'open' &&
     left.fills === undefined &&

@@ -3,8 +3,8 @@
  * started during the pause proceeds. Disabling a job defers its runs in the same way.
  */
 import { causeOfRun, partsOfRun } from '../../jobs/ids.ts';
-import { isOver, pausesOf } from '../../jobs/pause.ts';
-import { CAUSE, isAskedFor } from '../../jobs/run.ts';
+import { hasPauseEnded, pausesOf } from '../../jobs/pause.ts';
+import { CAUSE, isRequestedCause } from '../../jobs/run.ts';
 import { longestPause, type RowSource } from './reader.ts';
 import { keys } from './row-keys.ts';
 import type { JobRow, RunRow } from './rows.ts';
@@ -12,21 +12,21 @@ import type { StatusRow } from './status-row.ts';
 import type { PauseView } from './views.ts';
 
 /** Returns the job's active pauses. */
-export function pausesNow(source: RowSource, uid: string, nowMs: number): readonly PauseView[] {
+export function activePauses(source: RowSource, uid: string, nowMs: number): readonly PauseView[] {
   const row = source.get<JobRow>(keys.job(uid));
   const status = source.get<StatusRow>(keys.status(uid));
   if (row === undefined || status === undefined) return [];
   const disabled: PauseView = { sinceMs: row.openedMs, untilMs: null, reason: 'the job is disabled' };
-  const pauses = pausesOf(row.job, status.paused, source.pauses).filter((pause) => !isOver(pause, nowMs));
+  const pauses = pausesOf(row.job, status.paused, source.pauses).filter((pause) => !hasPauseEnded(pause, nowMs));
   return row.job.disabled ? [...pauses, disabled] : pauses;
 }
 
-/** Returns the pause that defers the run longest, out of those from `pausesNow`. */
-export function holdOf(source: RowSource, run: string, pauses: readonly PauseView[]): PauseView | null {
+/** Returns the pause that defers the run longest, out of those from `activePauses`. */
+export function deferringPause(source: RowSource, run: string, pauses: readonly PauseView[]): PauseView | null {
   if (pauses.length === 0) return null;
   const cause = causeOfRun(run);
   // Scheduled and child runs always predate the pause, and event runs always wait, so the run's row is not needed.
-  if (!isAskedFor(cause) || cause === CAUSE.event) return longestPause(pauses);
+  if (!isRequestedCause(cause) || cause === CAUSE.event) return longestPause(pauses);
   const createdMs = source.get<RunRow>(keys.run(...partsOfRun(run)))?.createdMs ?? 0;
   return longestPause(pauses.filter(({ sinceMs }) => createdMs < sinceMs));
 }

@@ -6,20 +6,20 @@
  */
 import type { Finish } from '../../jobs/execution.ts';
 import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
-import { giveBack } from './apply-limits.ts';
+import { releaseUnits } from './apply-limits.ts';
 import { isAtLevel } from './feature-level.ts';
 import { keys } from './row-keys.ts';
 import type { ExecutionRow, HeldRow, RunRow } from './rows.ts';
 import type { State } from './state.ts';
 
 /** Releases the units of a purged active run, or keeps them in a row while `attempts` are still running. */
-export function leaveUnits(state: State, { id, holds }: RunRow, attempts: number): void {
-  if (holds === undefined || attempts === 0) giveBack(state, holds);
+export function orphanUnits(state: State, { id, holds }: RunRow, attempts: number): void {
+  if (holds === undefined || attempts === 0) releaseUnits(state, holds);
   else state.create(keys.held(id), { type: 'held', units: holds, attempts });
 }
 
 /** Whether the leader must keep tracking an open execution of a deleted job. */
-export function isHeldOpen(state: State, execution: string): boolean {
+export function holdsOrphanedUnits(state: State, execution: string): boolean {
   const run = parseExecutionId(execution)?.run;
   if (run === undefined || !isAtLevel(state, 7)) return false;
   return state.has(keys.held(run)) || state.get<RunRow>(keys.run(...partsOfRun(run)))?.holds !== undefined;
@@ -34,5 +34,5 @@ export function endOrphan(state: State, run: string, key: string, row: Execution
   if (held === undefined) return;
   if (held.attempts > 1) return state.put(keys.held(run), { ...held, attempts: held.attempts - 1 });
   state.delete(keys.held(run));
-  giveBack(state, held.units);
+  releaseUnits(state, held.units);
 }

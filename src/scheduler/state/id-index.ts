@@ -25,17 +25,17 @@ export function idIndex({ appliedIndex, indexOffset = 0 }: Indexed): number {
 }
 
 /** Returns an offset beyond every id that any cluster can have used up to `nowMs`. */
-export function presentOffset({ appliedIndex, indexOffset = 0 }: Indexed, nowMs: number): number {
+export function offsetForNow({ appliedIndex, indexOffset = 0 }: Indexed, nowMs: number): number {
   return Math.max(indexOffset, nowMs * IDS_PER_MS - appliedIndex);
 }
 
 /** Returns the meta changes for a leader's first command. `sinceMs` is the logged time when it took office. */
-export function ledBy(
+export function newLeaderMeta(
   meta: MetaRow,
   { term, loggedMs, sinceMs = meta.loggedMs }: { term: number; loggedMs: number; sinceMs?: number },
 ): Partial<MetaRow> {
   if (!isAtLevel({ meta }, 9) || meta.ledTerm === term) return {};
   // A new cluster has no ids yet.
-  const awayMs = sinceMs === 0 ? 0 : loggedMs - sinceMs;
-  return { ledTerm: term, indexOffset: (meta.indexOffset ?? 0) + awayMs };
+  const downtimeMs = sinceMs === 0 ? 0 : loggedMs - sinceMs;
+  return { ledTerm: term, indexOffset: (meta.indexOffset ?? 0) + downtimeMs };
 }

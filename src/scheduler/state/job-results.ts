@@ -1,14 +1,14 @@
 /** Imports a job's counters and last results from another scheduler, or resets them. */
 import { noSuch } from '../../base/errors.ts';
-import { type Applied, type Applying, jobRow, patchStatus, refused, statusRow } from './applying.ts';
-import type { EarlierResults, JobResult } from './intent.ts';
+import { type Applied, type ApplyContext, jobRow, patchStatus, refused, statusRow } from './applying.ts';
+import type { ImportedResults, JobResult } from './intent.ts';
 import { jobView } from './reader.ts';
 import { purge } from './remove-job.ts';
 import { keys } from './row-keys.ts';
 import type { NameRow, PurgeRow } from './rows.ts';
 
 /** Keeps the higher count and the later time, so that the import is idempotent. */
-export function noteResults(applying: Applying, results: readonly EarlierResults[]): Applied {
+export function importResults(applying: ApplyContext, results: readonly ImportedResults[]): Applied {
   const { state } = applying;
   const jobs = results.map(({ name, ...earlier }): JobResult => {
     const uid = state.get<NameRow>(keys.name(name))?.uid;
@@ -36,7 +36,7 @@ function later(left: number | null, right: number | null): number | null {
 }
 
 /** Deletes a job's ended runs and resets its counters. Its fire history and active runs stay. */
-export function forgetRuns(applying: Applying, name: string): Applied {
+export function forgetRuns(applying: ApplyContext, name: string): Applied {
   const { state, loggedMs } = applying;
   const uid = state.get<NameRow>(keys.name(name))?.uid;
   const row = uid === undefined ? undefined : jobRow(state, uid);

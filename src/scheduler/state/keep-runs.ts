@@ -5,10 +5,10 @@
  *   failed/<uid>/<n>  first ─── next ◄── failures move over        finished/<uid>/<n>  first ──────── next ◄── runs end
  */
 import type { RunState } from '../../jobs/run.ts';
-import type { Applying } from './applying.ts';
+import type { ApplyContext } from './applying.ts';
 import { isAtLevel } from './feature-level.ts';
-import { LOOKED_AT_MAX } from './large-run.ts';
-import { dropListedRun, leaveToPurge } from './remove-job.ts';
+import { ATTEMPTS_PER_ENTRY_MAX } from './large-run.ts';
+import { deferToPurge, dropListedRun } from './remove-job.ts';
 import { keys } from './row-keys.ts';
 import type { FinishedRow, JobRow, RunRow } from './rows.ts';
 import type { StatusRow } from './status-row.ts';
@@ -20,7 +20,7 @@ const FAILURES: ReadonlySet<RunState | undefined> = new Set<RunState>(['failed',
 type Kept = Pick<StatusRow, 'finishedFirst' | 'finishedNext' | 'failedFirst' | 'failedNext' | 'failuresSinceMs'>;
 
 /** Drops excess and expired runs, oldest first. `status` already includes the run that just ended. */
-export function trimRuns(applying: Applying, { uid, job }: JobRow, status: Kept): Kept {
+export function trimRuns(applying: ApplyContext, { uid, job }: JobRow, status: Kept): Kept {
   const { state, loggedMs } = applying;
   const { keepRuns, keepRunsForMs } = job;
   const keepsFailures = isAtLevel(state, 7);
@@ -35,7 +35,7 @@ export function trimRuns(applying: Applying, { uid, job }: JobRow, status: Kept)
   const drop = (list: 'finished' | 'failed', number: number, run: RunRow | undefined): void => {
     const { work } = applying;
     if (run !== undefined) work.dropped += run.targets * run.attempts;
-    if (work.dropped > LOOKED_AT_MAX && isAtLevel(state, 9)) leaveToPurge(applying, uid, list, number);
+    if (work.dropped > ATTEMPTS_PER_ENTRY_MAX && isAtLevel(state, 9)) deferToPurge(applying, uid, list, number);
     else dropListedRun(applying, uid, keys[list](uid, number));
   };
 

@@ -28,7 +28,7 @@ const LIVE_MAX = 60_000;
 /** Capacity for all other rows. */
 const OTHERS_MAX = 10_000;
 
-export class KeptCells {
+export class RowCache {
   readonly #cells: Map<string, Cell>;
   /** Oldest first. May contain cells that have since been changed or removed. */
   readonly #live = new Ring<Cell>();

@@ -10,10 +10,10 @@ import type { ExecutionRow, RunRow } from './rows.ts';
 import type { ExecutionView } from './views.ts';
 
 /** Maximum attempts that an entry reads or removes at once. */
-export const LOOKED_AT_MAX = 200;
+export const ATTEMPTS_PER_ENTRY_MAX = 200;
 
 export function isLarge({ targets, attempts }: Pick<RunRow, 'targets' | 'attempts'>): boolean {
-  return targets * attempts > LOOKED_AT_MAX;
+  return targets * attempts > ATTEMPTS_PER_ENTRY_MAX;
 }
 
 /** Returns a target's number of attempts. They are numbered without gaps, and only the last can be open. */

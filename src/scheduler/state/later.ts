@@ -4,19 +4,19 @@
  *
  *   run-job ──► later/<ms>/<run> ──► leader/later.ts ──► end-delays ──► wait/<run>
  */
-import type { Applying } from './applying.ts';
+import type { ApplyContext } from './applying.ts';
 import { keys } from './row-keys.ts';
 
 /** Cluster-wide limit. */
-export const LATER_MAX = 2_000_000;
+export const TIMERS_MAX = 2_000_000;
 
-export function addLater({ state, events }: Applying, id: string, atMs: number): void {
+export function addTimer({ state, events }: ApplyContext, id: string, atMs: number): void {
   state.create(keys.later(atMs, id), { type: 'later' });
   state.meta = { ...state.meta, later: (state.meta.later ?? 0) + 1 };
   events.push({ type: 'later', id, atMs });
 }
 
-export function removeLater({ state, events }: Applying, id: string, atMs: number): void {
+export function removeTimer({ state, events }: ApplyContext, id: string, atMs: number): void {
   state.delete(keys.later(atMs, id));
   state.meta = { ...state.meta, later: (state.meta.later ?? 0) - 1 };
   events.push({ type: 'later', id, atMs: null });

@@ -4,8 +4,8 @@
  * is busy with the job.
  */
 import { partsOfRun } from '../../jobs/ids.ts';
-import { isOnAll, RUN_TARGETS_MAX } from '../../jobs/placement.ts';
-import { CAUSE, type LeftOut } from '../../jobs/run.ts';
+import { RUN_TARGETS_MAX, runsOnAllNodes } from '../../jobs/placement.ts';
+import { CAUSE, type SkippedNodes } from '../../jobs/run.ts';
 import { hasUnits } from '../../jobs/shared-limit.ts';
 import { statusRow } from './applying.ts';
 import type { Target } from './command.ts';
@@ -15,9 +15,9 @@ import { keys } from './row-keys.ts';
 import type { JobRow, NodeRow, RunRow, WaitRow } from './rows.ts';
 import type { State } from './state.ts';
 
-export interface Beside {
+export interface PartialPlacement {
   readonly targets: readonly Target[];
-  readonly leftOut: LeftOut;
+  readonly leftOut: SkippedNodes;
 }
 
 /** Maximum attempts examined below feature level 9, to bound the entry. Beyond that the time is skipped. */
@@ -25,57 +25,66 @@ const ATTEMPTS_MAX = 20_000;
 const NAMES_MAX = 20;
 
 /** Returns the `targets` on which a run can start alongside the active runs, or null if there are none. */
-export function placeBeside(state: State, { uid, job }: JobRow, targets: readonly Target[]): Beside | null {
+export function placeOnFreeNodes(
+  state: State,
+  { uid, job }: JobRow,
+  targets: readonly Target[],
+): PartialPlacement | null {
   const mayBe =
     isAtLevel(state, 7) &&
     hasUnits(state.limits, job.limits, state.meta.loggedMs, targets.length) &&
-    isApart(state, job);
-  return mayBe ? leaveOut(state, uid, targets) : null;
+    forbidsOverlapPerNode(state, job);
+  return mayBe ? skipBusyNodes(state, uid, targets) : null;
 }
 
 /** Whether the job's runs may overlap as long as they use different nodes. */
-export function isApart(state: State, job: JobRow['job']): boolean {
-  return job.concurrency === 'forbid' && isOnAll(job, state.meta.settings.defaultTargets);
+export function forbidsOverlapPerNode(state: State, job: JobRow['job']): boolean {
+  return job.concurrency === 'forbid' && runsOnAllNodes(job, state.meta.settings.defaultTargets);
 }
 
 /**
  * Whether a child run can start on a node where an active run has finished. The leader later assigns all free nodes.
  */
-export function canWaitBeside(state: State, { uid, job }: JobRow): boolean {
-  if (!isAtLevel(state, 8) || !isApart(state, job)) return false;
-  const nodes = [...(nodesOfOpen(state, uid) ?? [])];
-  return nodes.some(([node, isBusy]) => !isBusy && isThere(state.get<NodeRow>(keys.node(node))));
+export function canWaitForFreeNodes(state: State, { uid, job }: JobRow): boolean {
+  if (!isAtLevel(state, 8) || !forbidsOverlapPerNode(state, job)) return false;
+  const nodes = [...(nodesOfActiveRuns(state, uid) ?? [])];
+  return nodes.some(([node, isBusy]) => !isBusy && isAvailable(state.get<NodeRow>(keys.node(node))));
 }
 
 /** Placeholder in the row of a run that will skip busy nodes once it is assigned. */
-export const LEFT_OUT_LATER: LeftOut = { nodes: [], count: 0 };
+export const SKIPPED_NODES_PENDING: SkippedNodes = { nodes: [], count: 0 };
 
 /** Returns the targets for a run that has waited. They are empty if it skips busy nodes and all are busy. */
-export function placeWaited(
+export function placeAfterWait(
   state: State,
   run: string,
   targets: readonly Target[],
-): Pick<Beside, 'targets'> & Partial<Beside> {
+): Pick<PartialPlacement, 'targets'> & Partial<PartialPlacement> {
   const [uid, key] = partsOfRun(run);
-  const isBeside = state.get<RunRow>(keys.run(uid, key))?.leftOut !== undefined;
-  return isBeside ? (leaveOut(state, uid, targets, key) ?? { targets: [] }) : { targets };
+  const skipsBusy = state.get<RunRow>(keys.run(uid, key))?.leftOut !== undefined;
+  return skipsBusy ? (skipBusyNodes(state, uid, targets, key) ?? { targets: [] }) : { targets };
 }
 
-function leaveOut(state: State, uid: string, targets: readonly Target[], waiting?: string): Beside | null {
-  const nodes = targets.length === 0 ? null : nodesOfOpen(state, uid, waiting);
+function skipBusyNodes(
+  state: State,
+  uid: string,
+  targets: readonly Target[],
+  waiting?: string,
+): PartialPlacement | null {
+  const nodes = targets.length === 0 ? null : nodesOfActiveRuns(state, uid, waiting);
   if (nodes === null) return null;
-  const there = targets.flatMap((target) => {
+  const available = targets.flatMap((target) => {
     const row = state.get<NodeRow>(keys.node(target.node));
-    return isThere(row) && row.session === target.session ? [{ target, name: row.name }] : [];
+    return isAvailable(row) && row.session === target.session ? [{ target, name: row.name }] : [];
   });
-  const free = there.filter(({ target }) => nodes.get(target.node) !== true);
-  const names = there.filter(({ target }) => nodes.get(target.node) === true).map(({ name }) => name);
+  const free = available.filter(({ target }) => nodes.get(target.node) !== true);
+  const names = available.filter(({ target }) => nodes.get(target.node) === true).map(({ name }) => name);
   if (free.length === 0) return null;
   const leftOut = { nodes: names.slice(0, NAMES_MAX), count: names.length };
   return { targets: free.map(({ target }) => target), leftOut };
 }
 
-function isThere(row: NodeRow | undefined): row is NodeRow {
+function isAvailable(row: NodeRow | undefined): row is NodeRow {
   return row?.isOpen === true && row.isDrained !== true;
 }
 
@@ -83,10 +92,10 @@ function isThere(row: NodeRow | undefined): row is NodeRow {
  * Maps each node of the job's active runs (except `asking`) to whether it is running an attempt or awaiting a retry.
  * Returns null if any node may be busy: a whole run is pending, or there are too many to examine.
  */
-function nodesOfOpen(state: State, uid: string, asking?: string): ReadonlyMap<string, boolean> | null {
+function nodesOfActiveRuns(state: State, uid: string, asking?: string): ReadonlyMap<string, boolean> | null {
   const nodes = new Map<string, boolean>();
   let key = statusRow(state, uid).openHead;
-  for (let looks = 0; key !== null; ) {
+  for (let examined = 0; key !== null; ) {
     const run: RunRow | undefined = state.get<RunRow>(keys.run(uid, key));
     if (run === undefined) break;
     const isAsking = key === asking;
@@ -94,8 +103,8 @@ function nodesOfOpen(state: State, uid: string, asking?: string): ReadonlyMap<st
     if (isAsking) continue;
     // A pending backfill goes after all other runs.
     if (run.state === 'pending' && run.cause !== CAUSE.backfill) return null;
-    looks += Math.max(1, isAtLevel(state, 9) ? run.targets : run.targets * run.attempts);
-    if (looks > (isAtLevel(state, 9) ? RUN_TARGETS_MAX : ATTEMPTS_MAX)) return null;
+    examined += Math.max(1, isAtLevel(state, 9) ? run.targets : run.targets * run.attempts);
+    if (examined > (isAtLevel(state, 9) ? RUN_TARGETS_MAX : ATTEMPTS_MAX)) return null;
     for (const [node, isBusy] of nodesOf(state, run)) nodes.set(node, isBusy || nodes.get(node) === true);
   }
   return nodes;

@@ -3,7 +3,7 @@
  * that forbids overlap. A scheduled or child run is superseded by the next scheduled time. Manual, backfill and event
  * runs, which would not recur, are overtaken instead.
  */
-import { isAskedFor } from '../../jobs/run.ts';
+import { isRequestedCause } from '../../jobs/run.ts';
 import { linkedRun, statusRow } from './applying.ts';
 import { isAtLevel } from './feature-level.ts';
 import { keys } from './row-keys.ts';
@@ -14,23 +14,23 @@ import type { State } from './state.ts';
 /** Maximum rows examined, newest runs first, since the scan blocks every server. */
 const ROWS_MAX = 1_000;
 /** A started run with more targets than this is never considered to be in a long wait. */
-const PARTS_MAX = 100;
+const TARGETS_MAX = 100;
 
 /** Whether an active run blocks the job's next run. True if there are too many active runs to examine. */
-export function isAnyInTheWay(state: State, uid: string, isPassed: (run: RunRow) => boolean): boolean {
+export function hasBlockingRun(state: State, uid: string, isIgnored: (run: RunRow) => boolean): boolean {
   let runs = 0;
   let next: string | null = null;
   for (const run of openRuns(state, uid)) {
     runs += 1;
     next = run.older;
-    if (!isPassed(run) && !(isAskedFor(run.cause) && longWaits(state, run).length > 0)) return true;
+    if (!isIgnored(run) && !(isRequestedCause(run.cause) && longWaits(state, run).length > 0)) return true;
   }
   // After a run id collision the count stays too high.
   return isAtLevel(state, 10) ? linkedRun(state, uid, next) !== null : runs < statusRow(state, uid).openRuns;
 }
 
 /** Returns the job's runs that are in a long wait, newest first. */
-export function runsThatWaitLong(state: State, uid: string): readonly RunRow[] {
+export function longWaitingRuns(state: State, uid: string): readonly RunRow[] {
   return [...openRuns(state, uid)].filter((run) => longWaits(state, run).length > 0);
 }
 
@@ -39,7 +39,7 @@ export function longWaits(state: State, { id, state: runState, targets, openTarg
   const isLong = (wait: WaitRow | undefined): wait is WaitRow =>
     wait !== undefined && wait.fromMs + LONG_WAIT_MS <= state.meta.loggedMs;
   if (runState === 'pending') return [state.get<WaitRow>(keys.wait(id, null))].filter(isLong);
-  if (targets > PARTS_MAX) return [];
+  if (targets > TARGETS_MAX) return [];
   const waits: WaitRow[] = [];
   // Usually the first target already shows that the run is progressing.
   for (let ordinal = 0; waits.length + targets - ordinal >= openTargets; ordinal += 1) {
@@ -53,11 +53,11 @@ export function longWaits(state: State, { id, state: runState, targets, openTarg
 /** Yields active runs, newest first, up to `ROWS_MAX` rows. Stops at a dangling link, as the leader calls it too. */
 export function* openRuns(state: State, uid: string): Iterable<RunRow> {
   let key = statusRow(state, uid).openHead;
-  for (let looks = 0; key !== null && looks < ROWS_MAX; ) {
+  for (let examined = 0; key !== null && examined < ROWS_MAX; ) {
     const run: RunRow | undefined = state.get<RunRow>(keys.run(uid, key));
     if (run === undefined) return;
     key = run.older;
-    looks += 1 + Math.min(run.targets, PARTS_MAX);
+    examined += 1 + Math.min(run.targets, TARGETS_MAX);
     yield run;
   }
 }

@@ -7,41 +7,41 @@
  *      it succeeds ─────────────► [missed 10:00…10:01, 2] ─ [missed, backfilled 10:02] ─ [missed 10:03…10:05, 3]
  *      it fails ────────────────► [missed 10:00…10:05, 6]
  */
-import { type Applying, patchStatus } from './applying.ts';
-import type { FillPlace } from './command.ts';
-import { foldIn } from './fires.ts';
+import { type ApplyContext, patchStatus } from './applying.ts';
+import type { BackfillPosition } from './command.ts';
+import { storeMerged } from './fires.ts';
 import { keys } from './row-keys.ts';
 import type { FireRow, RunRow } from './rows.ts';
 import type { State } from './state.ts';
 
 /** Whether the range is still as the leader saw it. */
-export function isInPlace(state: State, uid: string, { firstMs, count }: FillPlace): boolean {
+export function isRangeUnchanged(state: State, uid: string, { firstMs, count }: BackfillPosition): boolean {
   const fire = state.get<FireRow>(keys.fire(uid, firstMs));
   return fire !== undefined && fire.outcome !== 'open' && fire.count === count;
 }
 
 /** Splits the time out of its range when a backfill starts. */
-export function setApart(
-  { state }: Applying,
+export function splitForBackfill(
+  { state }: ApplyContext,
   uid: string,
-  nominalMs: number,
-  { firstMs, before, after }: FillPlace,
+  scheduledMs: number,
+  { firstMs, before, after }: BackfillPosition,
 ): void {
   const fire = state.get<FireRow>(keys.fire(uid, firstMs)) as FireRow;
   if (before !== null) {
-    state.put(keys.fire(uid, firstMs), { ...fire, lastMs: before.lastMs, count: before.count, newer: nominalMs });
+    state.put(keys.fire(uid, firstMs), { ...fire, lastMs: before.lastMs, count: before.count, newer: scheduledMs });
   }
-  state.put(keys.fire(uid, nominalMs), {
+  state.put(keys.fire(uid, scheduledMs), {
     ...fire,
-    firstMs: nominalMs,
-    lastMs: nominalMs,
+    firstMs: scheduledMs,
+    lastMs: scheduledMs,
     count: 1,
     fills: (fire.fills ?? 0) + 1,
     older: before === null ? fire.older : firstMs,
     newer: after === null ? fire.newer : after.firstMs,
   });
-  if (after !== null) state.put(keys.fire(uid, after.firstMs), { ...fire, ...after, older: nominalMs });
-  const newestMs = after?.firstMs ?? nominalMs;
+  if (after !== null) state.put(keys.fire(uid, after.firstMs), { ...fire, ...after, older: scheduledMs });
+  const newestMs = after?.firstMs ?? scheduledMs;
   if (newestMs === firstMs) return;
   if (fire.newer === null) {
     patchStatus(state, uid, { fireHead: newestMs });
@@ -52,12 +52,12 @@ export function setApart(
 }
 
 /** Records an ended backfill, and merges its time with matching neighbours. */
-export function endFill({ state, index }: Applying, uid: string, { scheduledAtMs, state: end }: RunRow): void {
+export function endBackfill({ state, index }: ApplyContext, uid: string, { scheduledAtMs, state: end }: RunRow): void {
   const fire = scheduledAtMs === null ? undefined : state.get<FireRow>(keys.fire(uid, scheduledAtMs));
   if (fire?.fills === undefined) return;
   const { fills, ...rest } = fire;
   const isMadeUp = end === 'succeeded' || fire.isMadeUp === true;
-  foldIn(state, uid, {
+  storeMerged(state, uid, {
     ...rest,
     ...(isMadeUp ? { isMadeUp } : {}),
     ...(fills > 1 ? { fills: fills - 1 } : {}),

@@ -1,13 +1,13 @@
 /** `max_runs` ends a schedule after a number of runs. Every scheduled run counts, whatever its outcome. */
 import type { Job } from '../../jobs/job.ts';
-import { type Applying, moveDue, patchStatus, statusRow } from './applying.ts';
+import { type ApplyContext, moveDue, patchStatus, statusRow } from './applying.ts';
 import type { JobRow } from './rows.ts';
 import type { StatusRow } from './status-row.ts';
 import type { JobView } from './views.ts';
 
 type Counted = Pick<StatusRow, 'startedRuns'>;
 
-export function isSpent({ maxRuns }: Pick<Job, 'maxRuns'>, { startedRuns }: Counted): boolean {
+export function hasReachedMaxRuns({ maxRuns }: Pick<Job, 'maxRuns'>, { startedRuns }: Counted): boolean {
   return maxRuns !== null && startedRuns >= maxRuns;
 }
 
@@ -22,15 +22,15 @@ export function endMsOf(
   status: Counted & Pick<StatusRow, 'cursorMs'>,
 ): number | null {
   const { expiresAtMs } = job;
-  return isSpent(job, status) ? Math.min(status.cursorMs, expiresAtMs ?? status.cursorMs) : expiresAtMs;
+  return hasReachedMaxRuns(job, status) ? Math.min(status.cursorMs, expiresAtMs ?? status.cursorMs) : expiresAtMs;
 }
 
 /** Counts a scheduled run, and unschedules the job after the last one. */
-export function countRun(applying: Applying, { uid, job }: JobRow): void {
+export function countRun(applying: ApplyContext, { uid, job }: JobRow): void {
   if (job.maxRuns === null) return;
   const { startedRuns, nextMs } = statusRow(applying.state, uid);
   const status = patchStatus(applying.state, uid, { startedRuns: startedRuns + 1 });
-  if (!isSpent(job, status) || nextMs === null) return;
+  if (!hasReachedMaxRuns(job, status) || nextMs === null) return;
   patchStatus(applying.state, uid, { nextMs: null });
   moveDue(applying, uid, nextMs, null);
 }

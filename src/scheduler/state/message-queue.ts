@@ -6,7 +6,7 @@
  *                     ├─ failed ─────────────────────────► message/<later>/<n'>   after 1, 2, 4 … 60 min
  *                     └─ failed for a day, or rejected ──► undelivered/<n>        the newest 1,000, for a week
  */
-import type { Applying } from './applying.ts';
+import type { ApplyContext } from './applying.ts';
 import type { Command } from './command.ts';
 import { isAtLevel } from './feature-level.ts';
 import { type MessageCounts, type MessageRow, NO_MESSAGES } from './message-rows.ts';
@@ -14,26 +14,29 @@ import { keys } from './row-keys.ts';
 import type { State } from './state.ts';
 
 const MINUTE_MS = 60_000;
-const PAUSE_MS_MAX = 60 * MINUTE_MS;
+const BACKOFF_MS_MAX = 60 * MINUTE_MS;
 /** Retry delay for a notification that was not attempted because its channel was busy. */
-const UNTRIED_PAUSE_MS = 5_000;
-const TRIED_FOR_MS = 24 * PAUSE_MS_MAX;
-export const UNDELIVERED_KEPT_MS = 7 * TRIED_FOR_MS;
+const BUSY_RETRY_MS = 5_000;
+const RETRY_WINDOW_MS = 24 * BACKOFF_MS_MAX;
+export const UNDELIVERED_KEPT_MS = 7 * RETRY_WINDOW_MS;
 const UNDELIVERED_MAX = 1_000;
 /** Queue length at which each kind is dropped. New events go last, so a hanging channel cannot block others. */
 const DUE_MAX = { retry: 10_000, output: 15_000, news: 20_000 };
 /** Maximum old undelivered rows dropped per new one. */
 const DROPPED_MAX = 3;
 
-export function putMessage(applying: Applying, about: MessageRow['about']): void {
+export function queueNotification(applying: ApplyContext, about: MessageRow['about']): void {
   const { state, loggedMs } = applying;
   const row = { type: 'message', about, sinceMs: loggedMs, triedMs: null, tries: 0, undelivered: null } as const;
-  if (hasRoom(state, about.type)) return enqueue(applying, loggedMs, row);
-  giveUp(applying, { ...row, undelivered: [{ receiver: '', error: `${DUE_MAX[about.type]} others were waiting` }] });
+  if (hasCapacity(state, about.type)) return enqueue(applying, loggedMs, row);
+  abandon(applying, { ...row, undelivered: [{ receiver: '', error: `${DUE_MAX[about.type]} others were waiting` }] });
 }
 
 /** Records delivery results. A notification that another leader has already settled has no row and is ignored. */
-export function settleMessages(applying: Applying, { settled }: Extract<Command, { type: 'settle-messages' }>): void {
+export function settleNotifications(
+  applying: ApplyContext,
+  { settled }: Extract<Command, { type: 'settle-messages' }>,
+): void {
   const { state, loggedMs } = applying;
   for (const { key, undelivered: unreached } of settled) {
     const row = state.get<MessageRow>(key);
@@ -41,36 +44,37 @@ export function settleMessages(applying: Applying, { settled }: Extract<Command,
     state.delete(key);
     count(state, { due: -1 });
     const refused = (unreached ?? []).filter(({ isFinal }) => isFinal && isAtLevel(state, 9));
-    if (refused.length > 0) giveUp(applying, { ...row, tries: row.tries + 1, undelivered: refused });
+    if (refused.length > 0) abandon(applying, { ...row, tries: row.tries + 1, undelivered: refused });
     const undelivered = unreached?.filter((failure) => !refused.includes(failure));
     if (undelivered?.length === 0) continue;
     const isTried = undelivered?.every(({ isUntried }) => isUntried) !== true;
     const tries = row.tries + (isTried ? 1 : 0);
-    const tried = { ...row, triedMs: loggedMs, tries, undelivered: undelivered ?? unknown(row.undelivered) };
-    const pauseMs = isTried ? Math.min(PAUSE_MS_MAX, MINUTE_MS * 2 ** (tries - 1)) : UNTRIED_PAUSE_MS;
-    const isTriedAgain = loggedMs - row.sinceMs < TRIED_FOR_MS && hasRoom(state, isTried ? 'retry' : row.about.type);
-    if (isTriedAgain) enqueue(applying, loggedMs + pauseMs, tried);
-    else giveUp(applying, tried);
+    const tried = { ...row, triedMs: loggedMs, tries, undelivered: undelivered ?? markUncertain(row.undelivered) };
+    const backoffMs = isTried ? Math.min(BACKOFF_MS_MAX, MINUTE_MS * 2 ** (tries - 1)) : BUSY_RETRY_MS;
+    const isTriedAgain =
+      loggedMs - row.sinceMs < RETRY_WINDOW_MS && hasCapacity(state, isTried ? 'retry' : row.about.type);
+    if (isTriedAgain) enqueue(applying, loggedMs + backoffMs, tried);
+    else abandon(applying, tried);
   }
 }
 
 /** Marks the channels as possibly reached, after an attempt with an unknown result. */
-function unknown(undelivered: MessageRow['undelivered']): MessageRow['undelivered'] {
+function markUncertain(undelivered: MessageRow['undelivered']): MessageRow['undelivered'] {
   return undelivered?.map((failure) => ({ ...failure, mayHaveIt: true })) ?? null;
 }
 
-function hasRoom({ meta }: State, kind: keyof typeof DUE_MAX): boolean {
+function hasCapacity({ meta }: State, kind: keyof typeof DUE_MAX): boolean {
   return (meta.messages?.due ?? 0) < DUE_MAX[kind];
 }
 
-function enqueue({ state, loggedMs, events }: Applying, dueMs: number, row: Omit<MessageRow, 'term'>): void {
+function enqueue({ state, loggedMs, events }: ApplyContext, dueMs: number, row: Omit<MessageRow, 'term'>): void {
   const key = keys.message(dueMs, state.meta.messages?.next ?? 0);
   state.create(key, { ...row, term: state.meta.appliedTerm });
   count(state, { next: 1, due: 1 });
   if (dueMs === loggedMs) events.push({ type: 'message-due', key });
 }
 
-function giveUp({ state, loggedMs }: Applying, row: Omit<MessageRow, 'term'>): void {
+function abandon({ state, loggedMs }: ApplyContext, row: Omit<MessageRow, 'term'>): void {
   const { undeliveredFirst, undeliveredNext } = state.meta.messages ?? NO_MESSAGES;
   state.create(keys.undelivered(undeliveredNext), { ...row, triedMs: loggedMs, term: state.meta.appliedTerm });
   let dropped = 0;

@@ -2,21 +2,21 @@
 import type { ExecutionOutcome } from '../../jobs/execution.ts';
 import type { Happening } from '../../jobs/happening.ts';
 import type { Tags } from '../../jobs/placement.ts';
-import type { Lack } from '../../jobs/run.ts';
-import type { Message, MessageRun, OutputDue, Undelivered } from '../../messages/message.ts';
+import type { NodeShortage } from '../../jobs/run.ts';
+import type { JobNotification, NotificationRun, OutputDue, Undelivered } from '../../messages/message.ts';
 
-type ToldJob = Omit<Message['job'], 'nextMs'>;
+type NotifiedJob = Omit<JobNotification['job'], 'nextMs'>;
 
 /** An event to notify about. */
-export interface News {
+export interface NotifiedEvent {
   readonly type: 'news';
   readonly happening: Happening;
   readonly atMs: number;
   readonly uid: string;
-  readonly job: ToldJob;
+  readonly job: NotifiedJob;
   readonly nominalMs: number | null;
-  readonly run: ToldRun | null;
-  readonly endOf?: Message['endOf'];
+  readonly run: RunSummary | null;
+  readonly endOf?: JobNotification['endOf'];
   /** The fire's or run's reason. */
   readonly reason: string;
   readonly failures: number;
@@ -24,7 +24,7 @@ export interface News {
   readonly summed?: Happening;
   readonly isForPrograms?: true;
   /** For a run that found no slot: the node shortage and the required tags. */
-  readonly lack?: Lack;
+  readonly lack?: NodeShortage;
   readonly tags?: Tags | null;
   /** Number of scheduled times missed together. */
   readonly count?: number;
@@ -33,7 +33,7 @@ export interface News {
 }
 
 /** The added fields describe the deciding attempt. */
-export interface ToldRun extends MessageRun {
+export interface RunSummary extends NotificationRun {
   readonly outcome: ExecutionOutcome | null;
   readonly signal: string | null;
   readonly reason: string;
@@ -42,13 +42,13 @@ export interface ToldRun extends MessageRun {
 /** An execution whose output goes to the processors of its job. */
 export interface Output extends Omit<OutputDue, 'mayBeRepeated' | 'job'> {
   readonly type: 'output';
-  readonly job: ToldJob;
+  readonly job: NotifiedJob;
 }
 
 /** `message/<ms>/<n>`: due at that time. `undelivered/<n>`: recently abandoned. */
 export interface MessageRow {
   readonly type: 'message';
-  readonly about: News | Output;
+  readonly about: NotifiedEvent | Output;
   /** Term of the entry that wrote the row. If the term has changed, an earlier leader may have sent it. */
   readonly term: number;
   readonly sinceMs: number;
@@ -84,7 +84,7 @@ export interface Check {
 }
 
 /** Notification state in the status row of a job with subscribers. */
-export interface Told {
+export interface NotificationState {
   /** End of the current throttling hour, in logged time. */
   readonly untilMs: number;
   /** Counted per event type, so that successes cannot suppress a failure. */

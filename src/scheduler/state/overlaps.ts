@@ -4,7 +4,7 @@
  * leader checks this when it places a run, and `apply` checks it again. Since feature level 10.
  */
 import { partsOfRun } from '../../jobs/ids.ts';
-import { isOneAtATime } from '../../jobs/job.ts';
+import { forbidsOverlap } from '../../jobs/job.ts';
 import { CAUSE } from '../../jobs/run.ts';
 import { jobRow } from './applying.ts';
 import { isAtLevel } from './feature-level.ts';
@@ -21,7 +21,7 @@ export function wouldOverlap(state: State, run: string): boolean {
 /** False for every run that `isAnyRunning` counts, so two runs never wait for each other. */
 export function mustStartAlone(state: State, id: string): boolean {
   const row = isAtLevel(state, 10) ? jobRow(state, partsOfRun(id)[0]) : undefined;
-  if (row === undefined || !isOneAtATime(row.job)) return false;
+  if (row === undefined || !forbidsOverlap(row.job)) return false;
   const run = state.get<RunRow>(keys.run(...partsOfRun(id)));
   if (run === undefined) return false;
   // Manual runs and backfills always start.

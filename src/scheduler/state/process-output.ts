@@ -1,22 +1,22 @@
 /** Queues an execution's output for its job's processors, in the same queue as notifications. */
-import type { Applying } from './applying.ts';
-import { putMessage } from './message-queue.ts';
+import type { ApplyContext } from './applying.ts';
+import { queueNotification } from './message-queue.ts';
 import type { Output } from './message-rows.ts';
 import { executionView } from './reader.ts';
 import type { ExecutionRow, JobRow, RunRow } from './rows.ts';
-import { toldJob } from './told.ts';
+import { summarizeJob } from './told.ts';
 
 /** `key` is the row key of a finished execution. */
-export function processOutput(applying: Applying, row: JobRow, run: RunRow, key: string): void {
+export function processOutput(applying: ApplyContext, row: JobRow, run: RunRow, key: string): void {
   const ended = applying.state.get<ExecutionRow>(key) as ExecutionRow;
   const { id, attempt, nodeName, scheduledAtMs, startedMs, exitCode, outputTail, outputBytes } = executionView(
     run,
     ended,
   );
-  putMessage(applying, {
+  queueNotification(applying, {
     type: 'output',
     id,
-    job: toldJob(row),
+    job: summarizeJob(row),
     run: run.id,
     scheduledAtMs,
     attempt,

@@ -5,19 +5,19 @@ import { isAtLevel } from './feature-level.ts';
 import type { JobRow } from './rows.ts';
 import type { State } from './state.ts';
 
-export type PutLevel = Pick<JobRow, 'isProcessed' | 'readsSecrets'>;
+export type LevelFlags = Pick<JobRow, 'isProcessed' | 'readsSecrets'>;
 
 /** Returns the flags for a job being saved. */
-export function putLevel(state: State, job: Job): PutLevel {
-  return { ...processedFrom(state, job), ...secretsFrom(state, job.executorConfig, job.env) };
+export function levelFlags(state: State, job: Job): LevelFlags {
+  return { ...processorsFlag(state, job), ...secretsFlag(state, job.executorConfig, job.env) };
 }
 
 /** `parts` are the job's or run's fields that may refer to secrets. */
-export function secretsFrom(state: State, ...parts: readonly unknown[]): Pick<JobRow, 'readsSecrets'> {
+export function secretsFlag(state: State, ...parts: readonly unknown[]): Pick<JobRow, 'readsSecrets'> {
   return isAtLevel(state, 8) && mentionsSecrets(parts) ? { readsSecrets: true } : {};
 }
 
 /** Returns the `isProcessed` flag for a job being saved. */
-export function processedFrom(state: State, { processors }: Job): Pick<JobRow, 'isProcessed'> {
+export function processorsFlag(state: State, { processors }: Job): Pick<JobRow, 'isProcessed'> {
   return processors !== null && isAtLevel(state, 7) ? { isProcessed: true } : {};
 }

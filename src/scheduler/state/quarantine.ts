@@ -8,7 +8,7 @@
  * starts nothing. Its rows stay as they are, so it catches up after its release as it would after downtime.
  */
 import { CodedError, type ErrorCode, noSuch, stackOf } from '../../base/errors.ts';
-import { type Applied, type Applying, jobNamed, jobRow, patchStatus, refused, statusRow } from './applying.ts';
+import { type Applied, type ApplyContext, jobNamed, jobRow, patchStatus, refused, statusRow } from './applying.ts';
 import type { Command } from './command.ts';
 import type { Refusal } from './intent.ts';
 import { jobView } from './reader.ts';
@@ -23,7 +23,7 @@ const FATAL: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['storage-failed', 'dir
 const SUSPENDED: ReadonlySet<Command['type']> = new Set<Command['type']>(['fire', 'assign', 'expire', 'end-delays']);
 
 /** Runs `step`. If it throws, rolls it back, quarantines the job `uid` if there is one, and returns false. */
-export function contain(applying: Applying, uid: string | undefined, step: () => void): boolean {
+export function contain(applying: ApplyContext, uid: string | undefined, step: () => void): boolean {
   const { state, events, command, loggedMs } = applying;
   const eventsBefore = events.length;
   try {
@@ -45,7 +45,7 @@ export function contain(applying: Applying, uid: string | undefined, step: () =>
  * running attempts are still recorded. A command type that has failed for the job is not tried again: during a rolling upgrade to a
  * fixed build it would fail on some servers only.
  */
-export function containUnlessSuspended(applying: Applying, uid: string | undefined, step: () => void): boolean {
+export function containUnlessSuspended(applying: ApplyContext, uid: string | undefined, step: () => void): boolean {
   const { state, command } = applying;
   const current = uid === undefined ? null : quarantineOf(state, uid);
   // A restore ends the waits of all jobs, since their runs may have started in the lost cluster.
@@ -64,7 +64,7 @@ export function quarantineOf(state: State, uid: string): Quarantine | null {
 }
 
 /** Returns the job's name, or null if the job does not exist. */
-function quarantine({ state, command, loggedMs }: Applying, uid: string): string | null {
+function quarantine({ state, command, loggedMs }: ApplyContext, uid: string): string | null {
   const row = jobRow(state, uid);
   if (row === undefined) return null;
   const current = statusRow(state, uid).quarantine;
@@ -75,7 +75,7 @@ function quarantine({ state, command, loggedMs }: Applying, uid: string): string
 }
 
 /** Idempotent. */
-export function unquarantineJob(applying: Applying, name: string): Applied {
+export function unquarantineJob(applying: ApplyContext, name: string): Applied {
   const { state, events } = applying;
   const row = jobNamed(state, name);
   if (row === undefined) return refused('not-found', noSuch('job', name));
@@ -88,7 +88,7 @@ export function unquarantineJob(applying: Applying, name: string): Applied {
 }
 
 /** Returns false if the job was not quarantined. */
-export function endQuarantine({ state, events }: Applying, uid: string): boolean {
+export function endQuarantine({ state, events }: ApplyContext, uid: string): boolean {
   if (quarantineOf(state, uid) === null) return false;
   patchStatus(state, uid, { quarantine: null });
   countQuarantined(state, -1);

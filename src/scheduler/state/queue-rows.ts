@@ -1,6 +1,6 @@
 /** Row types for queued work: batches, timers, run keys, serial queues and deferred children. */
 
-import type { Arrival } from './status-row.ts';
+import type { ParentRunEnd } from './status-row.ts';
 import type { RunView } from './views.ts';
 
 /** `batch/<id>`. */
@@ -22,7 +22,7 @@ export interface BatchRow {
 }
 
 /** `later/<ms>/<id>`, where the id is that of a run, a run key or a batch. */
-export interface LaterRow {
+export interface TimerRow {
   readonly type: 'later';
 }
 
@@ -37,7 +37,7 @@ export interface RunKeyRow {
 }
 
 /** `line/<uid>/<hash of the key>`. Runs are given as `<cause><key>`. */
-export interface LineRow {
+export interface SerialQueueRow {
   readonly type: 'line';
   readonly turn: string;
   /** Absent if no run is waiting. */
@@ -51,7 +51,7 @@ export interface LineRow {
 export interface TriggerRow {
   readonly type: 'trigger';
   /** The parent's run. */
-  readonly ended: Arrival;
+  readonly ended: ParentRunEnd;
   /** Job uids. */
   readonly children: readonly string[];
 }

@@ -2,7 +2,7 @@
 
 import { partsOfRun } from '../../jobs/ids.ts';
 import { type Pause, pausesOf, type SharedPause } from '../../jobs/pause.ts';
-import { startsBy } from '../../jobs/starts-by.ts';
+import { triggersOf } from '../../jobs/starts-by.ts';
 import type { FinishedRun } from './intent.ts';
 import { keys } from './row-keys.ts';
 import {
@@ -59,7 +59,7 @@ function parentsView(
   row: JobRow,
   status: StatusRow,
 ): Pick<JobView, 'parentStatus' | 'triggered' | 'arrived'> {
-  const { parents, ends } = startsBy(row.job);
+  const { parents, ends } = triggersOf(row.job);
   const [parent, ...others] = parents;
   if (parent === undefined) return {};
   const kept = parentStatus(source, parent);
@@ -99,11 +99,11 @@ function parentStatus(source: RowSource, name: string): NonNullable<JobView['par
 }
 
 /** The newest fires may still be open. With this many open fires, no miss is reported. */
-const LOOKS_MAX = 3;
+const FIRES_EXAMINED_MAX = 3;
 
 export function newestMiss(source: RowSource, uid: string, fireHead: number | null): MissView | null {
   let key = fireHead;
-  for (let looks = 0; key !== null && looks < LOOKS_MAX; looks += 1) {
+  for (let examined = 0; key !== null && examined < FIRES_EXAMINED_MAX; examined += 1) {
     const fire: FireRow | undefined = source.get<FireRow>(keys.fire(uid, key));
     if (fire === undefined) return null;
     const { outcome, firstMs, lastMs, count, reason, isMadeUp } = fire;
@@ -170,7 +170,7 @@ export function finishedRun(
 }
 
 /** Yields ended runs numbered below `before`, newest first, then older failures. Numbers may have gaps. */
-export function* keptRuns(
+export function* retainedRuns(
   source: Pick<RowSource, 'get'>,
   uid: string,
   { finishedFirst, finishedNext, failedFirst, failedNext }: StatusRow,
@@ -179,8 +179,8 @@ export function* keptRuns(
   const runOf = (row: FinishedRow | undefined) => row && source.get<RunRow>(keys.run(uid, row.run));
   for (let number = Math.min(before, finishedNext) - 1; number >= finishedFirst; number -= 1)
     yield { number, run: runOf(source.get<FinishedRow>(keys.finished(uid, number))) };
-  for (let place = failedNext - 1; place >= failedFirst; place -= 1) {
-    const row = source.get<FinishedRow>(keys.failed(uid, place));
+  for (let position = failedNext - 1; position >= failedFirst; position -= 1) {
+    const row = source.get<FinishedRow>(keys.failed(uid, position));
     const number = row?.number ?? 0;
     if (number < before) yield { number, run: runOf(row) };
   }

@@ -1,6 +1,6 @@
 /** Row types for records: tokens, secrets and calendars. */
 
-import type { Signed } from '../../jobs/caller.ts';
+import type { Attributed } from '../../jobs/caller.ts';
 import type { Role } from '../../jobs/role.ts';
 
 /** Restrictions on a token; an absent field restricts nothing. */
@@ -48,7 +48,7 @@ export type RecordChange = {
   readonly instead?: string;
 };
 
-export interface RecordRow<Kind extends RecordKind = RecordKind> extends Signed {
+export interface RecordRow<Kind extends RecordKind = RecordKind> extends Attributed {
   readonly type: 'record';
   readonly name: string;
   readonly value: Records[Kind];

@@ -1,23 +1,23 @@
 /** Records: named tokens, secrets and calendars. To add a kind, extend `Records` and `RECORDS_MAX`. */
 import { noSuch } from '../../base/errors.ts';
 import { isSameJson } from '../../base/same-json.ts';
-import { RECORD_NAME, RECORD_NAME_PATTERN } from '../../jobs/letters.ts';
-import { type Applied, type Applying, refused } from './applying.ts';
-import { isCalendarNamed, nextChange, nextVersion } from './calendars.ts';
+import { RECORD_NAME_PATTERN, RECORD_NAME_SYNTAX } from '../../jobs/letters.ts';
+import { type Applied, type ApplyContext, refused } from './applying.ts';
+import { isCalendarInUse, nextCalendarVersion, nextVersion } from './calendars.ts';
 import type { CalendarRecord, RecordChange, RecordKind, RecordRow } from './record-rows.ts';
 import { keys } from './row-keys.ts';
 
 /** Maximum number of records per kind. */
-const MOST: Readonly<Record<RecordKind, number>> = { token: 1_000, secret: 1_000, calendar: 1_000 };
+const RECORDS_MAX: Readonly<Record<RecordKind, number>> = { token: 1_000, secret: 1_000, calendar: 1_000 };
 
 const NAME = new RegExp(`^${RECORD_NAME_PATTERN}$`);
 
-export function setRecord({ state, index, loggedMs, signature }: Applying, change: RecordChange): Applied {
+export function setRecord({ state, index, loggedMs, signature }: ApplyContext, change: RecordChange): Applied {
   const { kind, name, value, isNew, instead } = change;
   const key = keys.record(kind, name);
   const known = state.get<RecordRow>(key);
   const calendar = kind === 'calendar' ? (known?.value as CalendarRecord | undefined) : undefined;
-  const changed = nextChange(state.meta, loggedMs, calendar);
+  const changed = nextCalendarVersion(state.meta, loggedMs, calendar);
   const { [kind]: count = 0 } = state.meta.records ?? {};
   if (isNew === true && known !== undefined) return refused('conflict', `there is a ${kind} '${name}' already`);
   if (instead !== undefined) {
@@ -25,13 +25,14 @@ export function setRecord({ state, index, loggedMs, signature }: Applying, chang
     if (isSame && value !== null) state.put(key, { ...known, value });
   } else if (value === null) {
     if (known === undefined) return refused('not-found', noSuch(kind, name));
-    if (kind === 'calendar' && isCalendarNamed(state.meta, name))
+    if (kind === 'calendar' && isCalendarInUse(state.meta, name))
       return refused('conflict', `jobs name calendar '${name}': change these first`);
     state.delete(key);
   } else {
-    if (!NAME.test(name)) return refused('invalid', `'${name.slice(0, 80)}' is no name of a ${kind}: ${RECORD_NAME}`);
-    if (known === undefined && count >= MOST[kind])
-      return refused('overloaded', `there are ${MOST[kind]} ${kind}s already: delete one first`);
+    if (!NAME.test(name))
+      return refused('invalid', `'${name.slice(0, 80)}' is no name of a ${kind}: ${RECORD_NAME_SYNTAX}`);
+    if (known === undefined && count >= RECORDS_MAX[kind])
+      return refused('overloaded', `there are ${RECORDS_MAX[kind]} ${kind}s already: delete one first`);
     // Calendars are often re-uploaded daily; an identical one must not cause replanning.
     if ('closed' in value && isSameJson(calendar?.closed, value.closed)) return DONE;
     const createdMs = known?.createdMs ?? loggedMs;

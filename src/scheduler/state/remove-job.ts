@@ -5,25 +5,25 @@
  */
 import { executionIdOf } from '../../jobs/ids.ts';
 import { isFinished } from '../../jobs/run.ts';
-import { type Applying, linkedRun, moveDue, noteSubjects, statusRow } from './applying.ts';
+import { type ApplyContext, linkedRun, markSubjectsChanged, moveDue, statusRow } from './applying.ts';
 import { countInBatch } from './batches.ts';
 import { countCalendars } from './calendars.ts';
 import { takeChecks } from './checks.ts';
-import { detachFromParent, leaveChildren } from './children.ts';
+import { detachFromParent, orphanChildren } from './children.ts';
 import { dropDelayed } from './delayed-runs.ts';
 import { isAtLevel } from './feature-level.ts';
-import { leaveUnits } from './held-units.ts';
-import { attemptsOfTarget, isLarge, LOOKED_AT_MAX } from './large-run.ts';
+import { orphanUnits } from './held-units.ts';
+import { ATTEMPTS_PER_ENTRY_MAX, attemptsOfTarget, isLarge } from './large-run.ts';
 import { contain, endQuarantine } from './quarantine.ts';
 import { keys } from './row-keys.ts';
 import type { ExecutionRow, FinishedRow, FireRow, JobRow, PurgeRow, RunRow } from './rows.ts';
-import { freeKey } from './run-keys.ts';
-import { dropLine } from './run-lines.ts';
+import { releaseKey } from './run-keys.ts';
+import { dropQueue } from './run-lines.ts';
 
 /** Approximate number of rows that one entry removes. */
 const REMOVED_PER_ENTRY = 200;
 
-export function removeJob(applying: Applying, row: JobRow): void {
+export function removeJob(applying: ApplyContext, row: JobRow): void {
   const { state, events } = applying;
   const { uid } = row;
   const status = statusRow(state, uid);
@@ -31,9 +31,9 @@ export function removeJob(applying: Applying, row: JobRow): void {
   takeChecks(state, uid, () => true);
   moveDue(applying, uid, status.nextMs, null);
   detachFromParent(applying, row);
-  noteSubjects(applying, row.job);
+  markSubjectsChanged(applying, row.job);
   countCalendars(state, row.job, -1);
-  leaveChildren(applying, row.job.name, status.children);
+  orphanChildren(applying, row.job.name, status.children);
   state.delete(keys.name(row.job.name));
   state.delete(keys.job(uid));
   state.delete(keys.status(uid));
@@ -56,7 +56,7 @@ export function removeJob(applying: Applying, row: JobRow): void {
 }
 
 /** Removes a bounded number of rows of a deleted job. */
-export function purge(applying: Applying, uid: string): void {
+export function purge(applying: ApplyContext, uid: string): void {
   const { state, events } = applying;
   let row = state.get<PurgeRow>(keys.purge(uid));
   if (row === undefined) return;
@@ -73,10 +73,10 @@ export function purge(applying: Applying, uid: string): void {
 const ROWS_OF_DELAYED = 4;
 
 /** Performs one purge step, or returns null when done. `removed` estimates the number of rows. */
-function purgeOne(applying: Applying, uid: string, row: PurgeRow): { rest: PurgeRow; removed: number } | null {
+function purgeOne(applying: ApplyContext, uid: string, row: PurgeRow): { rest: PurgeRow; removed: number } | null {
   const { state } = applying;
   if (row.openHead !== null) {
-    const part = dropPart(applying, uid, row.openHead);
+    const part = shrinkLargeRun(applying, uid, row.openHead);
     if (part > 0) return { rest: row, removed: part };
     const run = dropRun(applying, uid, row.openHead);
     if (run !== undefined) dropWaits(applying, run.id, run.targets);
@@ -86,15 +86,15 @@ function purgeOne(applying: Applying, uid: string, row: PurgeRow): { rest: Purge
   if (delayedHead !== undefined) {
     if (linkedRun(state, uid, delayedHead) === null) return { rest: others, removed: 1 };
     const run = state.get<RunRow>(keys.run(uid, delayedHead)) as RunRow;
-    freeKey(applying, run);
-    dropLine(state, run);
+    releaseKey(applying, run);
+    dropQueue(state, run);
     countInBatch(applying, run);
     dropDelayed(applying, run);
     return { rest: run.older === null ? others : { ...others, delayedHead: run.older }, removed: ROWS_OF_DELAYED };
   }
   if (row.finishedFirst < row.finishedNext) {
     const listed = keys.finished(uid, row.finishedFirst);
-    const part = dropPart(applying, uid, state.get<FinishedRow>(listed)?.run);
+    const part = shrinkLargeRun(applying, uid, state.get<FinishedRow>(listed)?.run);
     if (part > 0) return { rest: row, removed: part };
     const run = dropListedRun(applying, uid, listed);
     return { rest: { ...row, finishedFirst: row.finishedFirst + 1 }, removed: 1 + (run?.targets ?? 0) };
@@ -102,7 +102,7 @@ function purgeOne(applying: Applying, uid: string, row: PurgeRow): { rest: Purge
   const { failedFirst = 0, failedNext = 0 } = row;
   if (failedFirst < failedNext) {
     const listed = keys.failed(uid, failedFirst);
-    const part = dropPart(applying, uid, state.get<FinishedRow>(listed)?.run);
+    const part = shrinkLargeRun(applying, uid, state.get<FinishedRow>(listed)?.run);
     if (part > 0) return { rest: row, removed: part };
     const run = dropListedRun(applying, uid, listed);
     return { rest: { ...row, failedFirst: failedFirst + 1 }, removed: 1 + (run?.targets ?? 0) };
@@ -119,11 +119,11 @@ function purgeOne(applying: Applying, uid: string, row: PurgeRow): { rest: Purge
   return null;
 }
 
-function dropWaits(applying: Applying, run: string, targets: number): void {
+function dropWaits(applying: ApplyContext, run: string, targets: number): void {
   for (const ordinal of [null, ...Array(targets).keys()]) dropWait(applying, run, ordinal);
 }
 
-function dropWait({ state, events }: Applying, run: string, ordinal: number | null): void {
+function dropWait({ state, events }: ApplyContext, run: string, ordinal: number | null): void {
   if (!state.has(keys.wait(run, ordinal))) return;
   state.delete(keys.wait(run, ordinal));
   state.meta = { ...state.meta, waits: state.meta.waits - 1 };
@@ -135,7 +135,7 @@ function dropWait({ state, events }: Applying, run: string, ordinal: number | nu
  * if the rest fits. An active run that holds shared-limit units is removed whole, because its attempts must be counted
  * together.
  */
-function dropPart(applying: Applying, uid: string, key: string | undefined): number {
+function shrinkLargeRun(applying: ApplyContext, uid: string, key: string | undefined): number {
   const { state } = applying;
   const run = key === undefined ? undefined : state.get<RunRow>(keys.run(uid, key));
   if (key === undefined || run === undefined || !isAtLevel(state, 9) || !isLarge(run)) return 0;
@@ -143,7 +143,7 @@ function dropPart(applying: Applying, uid: string, key: string | undefined): num
   if (isOpen && run.holds !== undefined) return 0;
   const ordinal = run.targets - 1;
   const attempts = attemptsOfTarget(state, run, ordinal);
-  const left = Math.max(0, attempts - LOOKED_AT_MAX);
+  const left = Math.max(0, attempts - ATTEMPTS_PER_ENTRY_MAX);
   if (isOpen) {
     dropWait(applying, run.id, ordinal);
     state.delete(keys.open(executionIdOf(run.id, ordinal, attempts)));
@@ -159,8 +159,8 @@ function dropPart(applying: Applying, uid: string, key: string | undefined): num
 }
 
 /** Defers the removal of a run to later `purge` entries. `number` is its position in the list. */
-export function leaveToPurge(
-  { state, events }: Applying,
+export function deferToPurge(
+  { state, events }: ApplyContext,
   uid: string,
   list: 'finished' | 'failed',
   number: number,
@@ -182,7 +182,7 @@ export function leaveToPurge(
 }
 
 /** Removes an ended run and its executions, given its key in the finished or failed list. */
-export function dropListedRun(applying: Applying, uid: string, key: string): RunRow | undefined {
+export function dropListedRun(applying: ApplyContext, uid: string, key: string): RunRow | undefined {
   const { state } = applying;
   const listed = state.get<FinishedRow>(key);
   if (listed === undefined) return undefined;
@@ -191,7 +191,7 @@ export function dropListedRun(applying: Applying, uid: string, key: string): Run
 }
 
 /** Removes a run and all its executions, and returns the removed row. */
-function dropRun(applying: Applying, uid: string, key: string): RunRow | undefined {
+function dropRun(applying: ApplyContext, uid: string, key: string): RunRow | undefined {
   const { state } = applying;
   const run = state.get<RunRow>(keys.run(uid, key));
   if (run === undefined) return undefined;
@@ -209,9 +209,9 @@ function dropRun(applying: Applying, uid: string, key: string): RunRow | undefin
       else if (isOpen) state.delete(open);
     }
   }
-  if (isOpen) leaveUnits(state, run, attempts);
-  if (isOpen) freeKey(applying, run);
-  if (isOpen) dropLine(state, run);
+  if (isOpen) orphanUnits(state, run, attempts);
+  if (isOpen) releaseKey(applying, run);
+  if (isOpen) dropQueue(state, run);
   if (isOpen) countInBatch(applying, run);
   if (run.finishedMs !== null) state.delete(keys.ended(run.finishedMs, run.id));
   state.delete(keys.run(uid, key));

@@ -9,10 +9,11 @@
 import { sha256Hex } from '../../base/hash.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { jobAtLevel } from '../../jobs/job.ts';
-import { isFinished, type RunChange, withoutSupplied } from '../../jobs/run.ts';
-import { type Applying, jobRow } from './applying.ts';
+import { isFinished, type RunOverrides, withoutSupplied } from '../../jobs/run.ts';
+import { type ApplyContext, jobRow } from './applying.ts';
 import { isAtLevel } from './feature-level.ts';
 import type {
+  DesiredJob,
   Intent,
   JobResult,
   Refusal,
@@ -20,7 +21,6 @@ import type {
   Result,
   RunOutcome,
   Submission,
-  WantedJob,
   WriteCall,
 } from './intent.ts';
 import { jobView, runView } from './reader.ts';
@@ -29,7 +29,7 @@ import { keys } from './row-keys.ts';
 import type { JobRow, RunRow } from './rows.ts';
 import type { State } from './state.ts';
 
-export const ANSWER_KEPT_MS = 600_000;
+export const RESPONSE_RETENTION_MS = 600_000;
 /** Maximum expired responses dropped per entry. Below feature level 7, leftovers still answer a reused id. */
 const DROPPED_PER_ENTRY = 100;
 const DROPPED_BELOW_LEVEL_6 = 4;
@@ -52,11 +52,11 @@ export function callOf(submission: Submission, callId: string, awaitsEnd = false
  * Strips the fields that the cluster's feature level does not support. Older servers would omit them from the job's row
  * but keep them in the response to a deletion.
  */
-export function knownToAll(state: State, given: Submission): Submission {
+export function limitToFeatureLevel(state: State, given: Submission): Submission {
   const { by: _by, ...unsigned } = given;
   const submission = isAtLevel(state, 7) ? given : unsigned;
   const { intent } = submission;
-  const known = <Wanted extends WantedJob>(wanted: Wanted): Wanted => ({
+  const known = <Wanted extends DesiredJob>(wanted: Wanted): Wanted => ({
     ...wanted,
     job: jobAtLevel(wanted.job, state.meta.featureLevel),
   });
@@ -68,7 +68,7 @@ export function knownToAll(state: State, given: Submission): Submission {
   return submission;
 }
 
-function belowLevel10<Run extends { readonly change?: RunChange }>(run: Run): Run {
+function belowLevel10<Run extends { readonly change?: RunOverrides }>(run: Run): Run {
   return run.change === undefined ? run : { ...run, change: withoutSupplied(run.change) };
 }
 
@@ -88,12 +88,12 @@ function operationOf(intent: Intent): string {
  * Returns the stored response to this request, or a refusal if the id was used with another body. Rows older than
  * `sinceMs` are ignored, except in `apply` below feature level 7.
  */
-export function repeatedAnswer(state: State, request: RequestKey, sinceMs = keptSinceMs(state)): Result | undefined {
+export function storedResponse(state: State, request: RequestKey, sinceMs = keptSinceMs(state)): Result | undefined {
   const { scope, callId } = request;
   // Refusals are rare, and checking their count first saves a disk read for each new request.
-  const refusal = () => (state.meta.refusals === 0 ? undefined : countedRow(state, callId, sinceMs));
-  const own = countedRow(state, scope, sinceMs);
-  const isAnother = own?.bodyHash === request.bodyHash && isWantedAgain(state, request, own);
+  const refusal = () => (state.meta.refusals === 0 ? undefined : unexpiredRow(state, callId, sinceMs));
+  const own = unexpiredRow(state, scope, sinceMs);
+  const isAnother = own?.bodyHash === request.bodyHash && isRerunRequest(state, request, own);
   const row = isAnother ? refusal() : (own ?? refusal());
   if (row === undefined) return undefined;
   if (row.bodyHash !== request.bodyHash) {
@@ -107,18 +107,18 @@ export function repeatedAnswer(state: State, request: RequestKey, sinceMs = kept
 }
 
 /** Whether the request asks to repeat its unsuccessful run. The run id in it makes duplicates harmless. */
-function isWantedAgain(state: State, { again }: RequestKey, { answer }: RequestRow): boolean {
+function isRerunRequest(state: State, { again }: RequestKey, { answer }: RequestRow): boolean {
   if (answer.type !== 'run' || answer.run !== again || !isAtLevel(state, 9)) return false;
   const run = state.get<RunRow>(keys.run(...partsOfRun(answer.run)));
   return run === undefined || (isFinished(run.state) && run.state !== 'succeeded');
 }
 
 function keptSinceMs(state: State): number {
-  return isAtLevel(state, 7) ? state.meta.loggedMs - ANSWER_KEPT_MS : 0;
+  return isAtLevel(state, 7) ? state.meta.loggedMs - RESPONSE_RETENTION_MS : 0;
 }
 
 /** Returns the row unless both the request and the end of its run are older than `sinceMs`. */
-function countedRow(state: State, key: string, sinceMs: number): RequestRow | undefined {
+function unexpiredRow(state: State, key: string, sinceMs: number): RequestRow | undefined {
   const row = state.get<RequestRow>(keys.request(key));
   if (row === undefined) return undefined;
   return (row.calledMs ?? row.atMs) > sinceMs || hasRunSince(state, row, sinceMs) ? row : undefined;
@@ -130,7 +130,7 @@ function hasRunSince(state: State, { answer }: RequestRow, sinceMs: number): boo
   return run !== undefined && (run.finishedMs ?? Number.POSITIVE_INFINITY) > sinceMs;
 }
 
-export function keepAnswer(applying: Applying, request: RequestKey, given: RequestRow['answer']): void {
+export function storeResponse(applying: ApplyContext, request: RequestKey, given: RequestRow['answer']): void {
   const { state, loggedMs } = applying;
   const { bodyHash, callId } = request;
   const answer = given.type === 'run' && isAtLevel(state, 9) ? { callId, ...given } : given;
@@ -159,9 +159,9 @@ function append(state: State, scope: string, row: RequestRow): void {
 }
 
 /** Expires responses by logged time. Called for every entry. */
-export function dropOldAnswers({ state, loggedMs }: Applying): void {
+export function expireResponses({ state, loggedMs }: ApplyContext): void {
   const most = isAtLevel(state, 6) ? DROPPED_PER_ENTRY : DROPPED_BELOW_LEVEL_6;
-  const oldMs = loggedMs - ANSWER_KEPT_MS;
+  const oldMs = loggedMs - RESPONSE_RETENTION_MS;
   for (let dropped = 0; dropped < most; dropped += 1) {
     const { requests, refusals, requestOldest, requestNewest } = state.meta;
     if (requestOldest === null) return;
@@ -192,7 +192,7 @@ function delayedRun(state: State, { answer }: RequestRow): RunRow | undefined {
 }
 
 /** Returns a delayed run's response to the expiry list when the delay ends. */
-export function listAside({ state, loggedMs }: Applying, scope: string): void {
+export function relistResponse({ state, loggedMs }: ApplyContext, scope: string): void {
   const row = state.get<RequestRow>(keys.request(scope));
   if (row?.isAside !== true) return;
   const { isAside: _aside, ...answer } = row;
@@ -200,7 +200,7 @@ export function listAside({ state, loggedMs }: Applying, scope: string): void {
 }
 
 /** Deletes the response of a delayed run that was removed. */
-export function forgetAside({ state }: Applying, scope: string): void {
+export function dropUnlistedResponse({ state }: ApplyContext, scope: string): void {
   const key = keys.request(scope);
   if (state.get<RequestRow>(key)?.isAside === true) state.delete(key);
 }
@@ -217,7 +217,7 @@ function rebuild(state: State, row: RequestRow, { callId }: RequestKey): Result 
   if (answer.type === 'limits') return { type: 'limits', limits: state.limits };
   if (answer.type === 'job') {
     const job = jobRow(state, answer.uid);
-    return job === undefined ? goneSince(answer) : { type: 'job', job: jobView(state, job), isNew: answer.isNew };
+    return job === undefined ? deletedSince(answer) : { type: 'job', job: jobView(state, job), isNew: answer.isNew };
   }
   if (answer.type === 'jobs') return { type: 'jobs', jobs: answer.jobs.map((stored) => rebuildJob(state, stored)) };
   if (answer.type === 'runs')
@@ -243,10 +243,10 @@ function noLongerKept(run: string): Refusal {
 function rebuildJob(state: State, stored: StoredJob | null): JobResult {
   if (stored === null) return { type: 'later' };
   const job = jobRow(state, stored.uid);
-  return job === undefined ? goneSince(stored) : { type: 'job', job: jobView(state, job), change: stored.change };
+  return job === undefined ? deletedSince(stored) : { type: 'job', job: jobView(state, job), change: stored.change };
 }
 
-function goneSince({ name }: Pick<StoredJob, 'name'>): Extract<Result, { type: 'refused' }> {
+function deletedSince({ name }: Pick<StoredJob, 'name'>): Extract<Result, { type: 'refused' }> {
   return { type: 'refused', code: 'not-found', message: `done, and job '${name}' has been deleted since` };
 }
 

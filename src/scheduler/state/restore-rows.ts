@@ -7,14 +7,14 @@
  * Until then nothing runs and other changes are refused. An interrupted restore resumes after the last row received.
  */
 
-import { type Applied, type Applying, refused } from './applying.ts';
-import { addNotes } from './audit.ts';
+import { type Applied, type ApplyContext, refused } from './applying.ts';
+import { addAuditNotes } from './audit.ts';
 import { AUDIT_LISTS } from './audit-rows.ts';
-import { nextChange } from './calendars.ts';
+import { nextCalendarVersion } from './calendars.ts';
 import { isAtLevel } from './feature-level.ts';
-import { INDEX_GAP, idIndex, presentOffset } from './id-index.ts';
+import { INDEX_GAP, idIndex, offsetForNow } from './id-index.ts';
 import type { RecordRow } from './record-rows.ts';
-import { isPartial, type RestoredRow, type RestoreStep, type Restoring, WHY_PARTIAL } from './restored.ts';
+import { isPartial, PARTIAL_BACKUP_MESSAGE, type RestoredRow, type RestoreStep, type Restoring } from './restored.ts';
 import { readRow } from './row-bytes.ts';
 import { keys } from './row-keys.ts';
 import type { MetaRow, NodeRow, StateRow } from './rows.ts';
@@ -24,7 +24,7 @@ import type { State } from './state.ts';
  * Row types that a restore copies. Nodes and responses belong to the old cluster, and its notifications have been sent
  * since. A record never replaces an existing one, since an admin may be using that token.
  */
-const TAKEN: Readonly<Record<StateRow['type'], boolean>> = {
+const RESTORED_TYPES: Readonly<Record<StateRow['type'], boolean>> = {
   meta: true,
   name: true,
   job: true,
@@ -57,7 +57,7 @@ const TAKEN: Readonly<Record<StateRow['type'], boolean>> = {
 };
 
 export function isKnownKind({ type }: StateRow): boolean {
-  return Object.hasOwn(TAKEN, type);
+  return Object.hasOwn(RESTORED_TYPES, type);
 }
 
 /** Which cluster's value each meta field takes. */
@@ -102,9 +102,10 @@ const META: Readonly<Record<keyof MetaRow, 'backup' | 'own'>> = {
   restored: 'own',
 };
 
-export const WHY_HELD = 'a backup is being restored, and the cluster changes and runs nothing until that is done';
+export const RESTORING_MESSAGE =
+  'a backup is being restored, and the cluster changes and runs nothing until that is done';
 
-export function restore(applying: Applying, command: RestoreStep): Applied {
+export function restore(applying: ApplyContext, command: RestoreStep): Applied {
   const { state } = applying;
   const { backup } = command;
   const { restoring, restored } = state.meta;
@@ -119,17 +120,18 @@ export function restore(applying: Applying, command: RestoreStep): Applied {
       const isNew = restoring?.backup !== backup;
       const refusal = isNew ? refusalOf(state, command) : undefined;
       if (refusal !== undefined) return refused('conflict', refusal);
-      if (isNew) begin(state, backup);
+      if (isNew) startRestore(state, backup);
       break;
     }
     case 'rows':
-      if (isAtLevel(state, 9) && command.rows.some(isOfPartialState)) return refused('conflict', WHY_PARTIAL);
-      for (const row of command.rows) takeRow(applying, row);
+      if (isAtLevel(state, 9) && command.rows.some(isOfPartialState))
+        return refused('conflict', PARTIAL_BACKUP_MESSAGE);
+      for (const row of command.rows) restoreRow(applying, row);
       break;
     case 'end':
       if (restoring?.isComplete === true) break;
       state.meta = { ...state.meta, restoring: { ...(restoring as Restoring), isComplete: true } };
-      addNotes(applying, [{ operation: 'restore', about: backup }]);
+      addAuditNotes(applying, [{ operation: 'restore', about: backup }]);
       applying.events.push({ type: 'restore-complete' });
   }
   return progress(state);
@@ -139,7 +141,7 @@ function isOfPartialState([key, written]: RestoredRow): boolean {
   return key === keys.meta && isPartial(readRow<MetaRow>(written));
 }
 
-function begin(state: State, backup: string): void {
+function startRestore(state: State, backup: string): void {
   const { audit, ...meta } = state.meta;
   // The backup's audit log uses the same keys.
   for (const list of AUDIT_LISTS) {
@@ -167,30 +169,30 @@ function progress({ meta }: State): Applied {
   return { result, answer: result };
 }
 
-function takeRow(applying: Applying, [key, written]: RestoredRow): void {
+function restoreRow(applying: ApplyContext, [key, written]: RestoredRow): void {
   const { state } = applying;
   const { restoring } = state.meta;
   if (restoring === undefined || restoring.isComplete === true || key <= restoring.after) return;
   const row = readRow(written);
-  if (row.type === 'meta') takeMeta(applying, row);
-  else if (row.type === 'record') takeRecord(applying, key, row);
-  else if (TAKEN[row.type]) state.put(key, row);
+  if (row.type === 'meta') restoreMeta(applying, row);
+  else if (row.type === 'record') restoreRecord(applying, key, row);
+  else if (RESTORED_TYPES[row.type]) state.put(key, row);
   state.meta = { ...state.meta, restoring: { ...restoring, after: key, rows: restoring.rows + 1 } };
 }
 
-function takeMeta({ state }: Applying, backup: MetaRow): void {
+function restoreMeta({ state }: ApplyContext, backup: MetaRow): void {
   const { meta } = state;
   const taken = Object.fromEntries(
     Object.entries(backup).filter(([field]) => META[field as keyof MetaRow] === 'backup'),
   ) as Partial<MetaRow>;
   // Logged time must not precede any row of the backup.
   const loggedMs = Math.max(meta.loggedMs, backup.loggedMs);
-  const own = isAtLevel(state, 9) ? presentOffset(meta, loggedMs) : (meta.indexOffset ?? 0);
+  const own = isAtLevel(state, 9) ? offsetForNow(meta, loggedMs) : (meta.indexOffset ?? 0);
   const indexOffset = Math.max(own, idIndex(backup) + INDEX_GAP - meta.appliedIndex);
   state.meta = { ...meta, ...taken, loggedMs, indexOffset };
 }
 
-function takeRecord({ state, index }: Applying, key: string, row: RecordRow): void {
+function restoreRecord({ state, index }: ApplyContext, key: string, row: RecordRow): void {
   if (state.has(key)) return;
   state.put(key, row);
   const [kind = ''] = key.split('/');
@@ -202,11 +204,12 @@ function takeRecord({ state, index }: Applying, key: string, row: RecordRow): vo
 /**
  * Finishes a restore once all its active runs have ended. The outcomes of scheduled times up to `untilMs` are unknown.
  */
-export function endRestore({ state, index, loggedMs, events }: Applying): void {
+export function endRestore({ state, index, loggedMs, events }: ApplyContext): void {
   const { restoring, ...meta } = state.meta;
   if (restoring?.isComplete !== true) return;
   // A calendar of this cluster may have replaced one that a job was planned with.
-  const calendars = meta.records?.calendar === undefined ? {} : { calendarsChanged: nextChange(meta, loggedMs) };
+  const calendars =
+    meta.records?.calendar === undefined ? {} : { calendarsChanged: nextCalendarVersion(meta, loggedMs) };
   const subjects = meta.subjectsIndex === undefined ? {} : { subjectsIndex: index };
   const restored = { backup: restoring.backup, untilMs: loggedMs };
   state.meta = { ...meta, ...calendars, ...subjects, namesIndex: index, restored };
@@ -240,11 +243,11 @@ export function beginRecovery(state: State, { backup, term, level, version, nowM
     ...(level > meta.featureLevel ? { featureLevel: level, featureVersion: version } : {}),
     appliedIndex: meta.appliedIndex + 1,
     appliedTerm: term,
-    indexOffset: presentOffset({ ...meta, indexOffset: (meta.indexOffset ?? 0) + INDEX_GAP }, nowMs),
+    indexOffset: offsetForNow({ ...meta, indexOffset: (meta.indexOffset ?? 0) + INDEX_GAP }, nowMs),
     restoring: { backup, after: '', rows: 0, isComplete: true },
   };
 }
 
-export function isHeld({ meta }: Pick<State, 'meta'>): boolean {
+export function isRestoring({ meta }: Pick<State, 'meta'>): boolean {
   return meta.restoring !== undefined;
 }

@@ -18,7 +18,7 @@ export function isPartial({ restoring }: { readonly restoring?: Restoring }): bo
   return restoring !== undefined && restoring.isComplete !== true;
 }
 
-export const WHY_PARTIAL =
+export const PARTIAL_BACKUP_MESSAGE =
   'the backup was made while another one was being restored, and lacks rows: restore that other one';
 
 export interface Restored {

@@ -1,17 +1,17 @@
 /** Backpressure: requested runs are refused at this share of `pendingRunsMax`; the rest is for scheduled runs. */
 import { isAtLevel } from './feature-level.ts';
 import type { Refusal } from './intent.ts';
-import { LATER_MAX } from './later.ts';
+import { TIMERS_MAX } from './later.ts';
 import type { State } from './state.ts';
 
 const REFUSED_SHARE = 0.9;
 
-export function hasRoomToWait(state: State): boolean {
+export function hasWaitCapacity(state: State): boolean {
   const { waits, settings } = state.meta;
   return waits < (isAtLevel(state, 9) ? Math.ceil(REFUSED_SHARE * settings.pendingRunsMax) : settings.pendingRunsMax);
 }
 
-export function tooManyWait(state: State): Refusal {
+export function tooManyWaiting(state: State): Refusal {
   const { waits } = state.meta;
   const remedy = isAtLevel(state, 9)
     ? 'runs wait for a place already, as many as the cluster takes: stop some, add nodes, or try again later'
@@ -21,7 +21,7 @@ export function tooManyWait(state: State): Refusal {
 
 /** Returns a refusal if the limit on delayed runs is reached. */
 export function tooManyDelayed({ meta: { later = 0 } }: State): Refusal | undefined {
-  if (later < LATER_MAX) return undefined;
+  if (later < TIMERS_MAX) return undefined;
   const message = `${later} runs are delayed already, as many as the cluster takes: stop some, or try again later`;
   return { type: 'refused', code: 'overloaded', message };
 }

@@ -4,26 +4,26 @@
  * whose ends are in the status row. Property order is part of the stored bytes.
  */
 
-import type { Caller, Signed } from '../../jobs/caller.ts';
+import type { Attributed, Caller } from '../../jobs/caller.ts';
 import type { ExecutionState } from '../../jobs/execution.ts';
 import type { FireOutcome, FireReason } from '../../jobs/fire.ts';
 import type { Job } from '../../jobs/job.ts';
 import type { MachineStart } from '../../jobs/machine-start.ts';
 import type { SharedPause } from '../../jobs/pause.ts';
-import type { Reading } from '../../jobs/reading.ts';
-import type { Cause, Lack, LeftOut, RunChange, RunState } from '../../jobs/run.ts';
+import type { ScheduleSettings } from '../../jobs/reading.ts';
+import type { Cause, NodeShortage, RunOverrides, RunState, SkippedNodes } from '../../jobs/run.ts';
 import type { SharedLimit, Units } from '../../jobs/shared-limit.ts';
-import type { Wish } from '../../messages/wishes.ts';
-import type { AuditCounts, AuditRow, Mark, VersionRow, VersionsRow } from './audit-rows.ts';
+import type { NotificationSubscription } from '../../messages/wishes.ts';
+import type { AuditCounts, AuditRow, ChangeStamp, VersionRow, VersionsRow } from './audit-rows.ts';
 import type { ClusterLevel } from './feature-level.ts';
 import type { CheckRow, MessageCounts, MessageRow } from './message-rows.ts';
-import type { BatchRow, LaterRow, LineRow, RunKeyRow, TriggerCounts, TriggerRow } from './queue-rows.ts';
+import type { BatchRow, RunKeyRow, SerialQueueRow, TimerRow, TriggerCounts, TriggerRow } from './queue-rows.ts';
 import type { RecordCounts, RecordRow } from './record-rows.ts';
 import type { RequestRow } from './request-row.ts';
 import type { Restored, Restoring } from './restored.ts';
 import type { ClusterSettings } from './settings.ts';
 import type { ClusterShortage } from './shortage.ts';
-import type { Arrival, StatusRow } from './status-row.ts';
+import type { ParentRunEnd, StatusRow } from './status-row.ts';
 
 export interface MetaRow extends ClusterLevel {
   readonly type: 'meta';
@@ -71,7 +71,7 @@ export interface MetaRow extends ClusterLevel {
   /** Units in use of deleted limits; a recreated limit starts with them. Since feature level 7. */
   readonly goneLimits?: readonly Omit<SharedLimit, 'units'>[];
   /** Subscriptions from the last leader's notification rules, if any. Since feature level 7. */
-  readonly wishes?: readonly Wish[];
+  readonly wishes?: readonly NotificationSubscription[];
   /** Absent until first used. */
   readonly messages?: MessageCounts;
   /** Absent until first used. Since feature level 8. */
@@ -97,7 +97,7 @@ export interface NameRow {
 }
 
 /** `job/<uid>`: the job's definition and its current generation's schedule settings. `by` is the last editor. */
-export interface JobRow extends Signed, Reading {
+export interface JobRow extends Attributed, ScheduleSettings {
   readonly type: 'job';
   readonly uid: string;
   readonly job: Job;
@@ -109,19 +109,19 @@ export interface JobRow extends Signed, Reading {
   /** The job's processors are active, because it was saved at feature level 7 or later. */
   readonly isProcessed?: true;
   /** The last put that changed the job, if later puts changed nothing. Since feature level 8. */
-  readonly made?: Mark;
+  readonly made?: ChangeStamp;
   /** Secret references in the job's options are resolved, because it was saved at feature level 8 or later. */
   readonly readsSecrets?: true;
 }
 
 /** `generation/<uid>/<n>`: the schedule of a closed generation, kept as long as its fires. */
-export interface GenerationRow extends Reading {
+export interface GenerationRow extends ScheduleSettings {
   readonly type: 'generation';
   readonly schedule: string;
 }
 
 /** `run/<uid>/<cause><key>`. `by`: who started it. */
-export interface RunRow extends Signed {
+export interface RunRow extends Attributed {
   readonly type: 'run';
   readonly id: string;
   readonly job: string;
@@ -144,13 +144,13 @@ export interface RunRow extends Signed {
   /** Whether any attempt may have started. */
   readonly hasStarted: boolean;
   /** Overrides of the job's fields for this run. */
-  readonly change?: RunChange;
+  readonly change?: RunOverrides;
   /** Secret references in `change` are resolved. Since feature level 8. */
   readonly readsSecrets?: true;
   /** Why no node was available, if the run had to wait or was missed. */
-  readonly lack?: Lack;
+  readonly lack?: NodeShortage;
   /** Nodes skipped because an earlier run was still using them (`left-out.ts`). Since feature level 7. */
-  readonly leftOut?: LeftOut;
+  readonly leftOut?: SkippedNodes;
   /** The run was cancelled: its attempts are being killed, and no retries or children follow. */
   readonly isStopped?: true;
   /** Absent if another run replaced it, or below feature level 7. */
@@ -162,7 +162,7 @@ export interface RunRow extends Signed {
   /** For a run triggered by a parent: the key time of its fire. Since feature level 7. */
   readonly triggeredMs?: number;
   /** The parent runs that triggered it or that it waited for. Since feature level 9. */
-  readonly parents?: readonly Arrival[];
+  readonly parents?: readonly ParentRunEnd[];
   /** The run needs parent runs that end at or after this time. Since feature level 9. */
   readonly needsSinceMs?: number;
   /** Shared-limit units held until the run ends. */
@@ -340,9 +340,9 @@ export type StateRow =
   | RunRow
   | ExecutionRow
   | OpenRow
-  | LaterRow
+  | TimerRow
   | RunKeyRow
-  | LineRow
+  | SerialQueueRow
   | BatchRow
   | HeldRow
   | WaitRow

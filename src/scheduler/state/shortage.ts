@@ -1,5 +1,5 @@
 /** Low disk space on the servers, recorded in the state so that all decide alike. See `spare-room.ts`. */
-import { roomText } from '../../store/shortage.ts';
+import { formatFreeSpace } from '../../store/shortage.ts';
 
 export interface ClusterShortage {
   /** No majority of the servers has more than half of the required free space. */
@@ -16,7 +16,7 @@ export function isSameShortage(left: ClusterShortage | null, right: ClusterShort
 
 /** Such as `s1: 93 MiB, s2: 41 MiB`. */
 export function shortageText({ servers }: ClusterShortage): string {
-  return servers.map(({ name, freeBytes }) => `${name}: ${roomText({ freeBytes })}`).join(', ');
+  return servers.map(({ name, freeBytes }) => `${name}: ${formatFreeSpace({ freeBytes })}`).join(', ');
 }
 
 function namesOf({ servers }: ClusterShortage): string {

@@ -7,20 +7,20 @@
  */
 import { unreachable } from '../../base/errors.ts';
 import { jobRow } from './applying.ts';
-import type { Intent, WantedJob, WriteCall } from './intent.ts';
-import { repeatedAnswer } from './requests.ts';
+import type { DesiredJob, Intent, WriteCall } from './intent.ts';
+import { storedResponse } from './requests.ts';
 import { keys } from './row-keys.ts';
 import type { NameRow } from './rows.ts';
 import { type ClusterShortage, shortageText } from './shortage.ts';
 import type { State } from './state.ts';
 
 /** Stores the shortage that the leader reports. */
-export function noteShortage(state: State, found: ClusterShortage | null): void {
+export function setShortage(state: State, found: ClusterShortage | null): void {
   const { shortage: _past, ...meta } = state.meta;
   state.meta = found === null ? meta : { ...meta, shortage: found };
 }
 
-export function isScarce({ meta }: Pick<State, 'meta'>): boolean {
+export function isDiskScarce({ meta }: Pick<State, 'meta'>): boolean {
   return meta.shortage?.isScarce === true;
 }
 
@@ -29,7 +29,7 @@ export function refusalFor(state: State, { request, intent }: WriteCall): string
   const { shortage } = state.meta;
   if (shortage === undefined || !addsRows(state, intent)) return null;
   // A repeated request gets its stored response.
-  if (repeatedAnswer(state, request) !== undefined) return null;
+  if (storedResponse(state, request) !== undefined) return null;
   return (
     'nothing was done: no job is added, enabled or run while the servers have so little room on their disks ' +
     `(free: ${shortageText(shortage)}). Make room there, delete jobs, or let them keep fewer runs`
@@ -69,7 +69,7 @@ function addsRows(state: State, intent: Intent): boolean {
   }
 }
 
-function addsJob(state: State, { job, runOnCreate }: WantedJob): boolean {
+function addsJob(state: State, { job, runOnCreate }: DesiredJob): boolean {
   const wasDisabled = isDisabled(state, job.name);
   if (wasDisabled === undefined) return true;
   return job.disabled !== true && (wasDisabled || runOnCreate);

@@ -3,11 +3,11 @@
  * job's next scheduled time, and any other run waits until it starts or is cancelled.
  */
 import { CATCH_UP_WINDOW_MS } from '../../jobs/catch-up.ts';
-import { isOneAtATime, type Job } from '../../jobs/job.ts';
-import { isOnAll } from '../../jobs/placement.ts';
+import { forbidsOverlap, type Job } from '../../jobs/job.ts';
+import { runsOnAllNodes } from '../../jobs/placement.ts';
 import { CAUSE } from '../../jobs/run.ts';
 import { START_WITHIN_MS_MIN } from '../../jobs/run-fields.ts';
-import { type Applying, jobOfRun, runRow, statusRow } from './applying.ts';
+import { type ApplyContext, jobOfRun, runRow, statusRow } from './applying.ts';
 import { isAtLevel } from './feature-level.ts';
 import { type JobRow, NEVER_MS, type RunRow, type WaitRow } from './rows.ts';
 
@@ -24,7 +24,7 @@ const LATE_SHARE = 0.9;
  * for unscheduled runs.
  */
 export function startByOf(
-  { state, loggedMs }: Applying,
+  { state, loggedMs }: ApplyContext,
   { job }: Pick<JobRow, 'job'>,
   scheduledAtMs: number | null,
   nextMs: number | null,
@@ -34,7 +34,7 @@ export function startByOf(
   if (scheduledAtMs === null) return isUnbounded ? NEVER_MS : loggedMs + LONG_WAIT_MS;
   const isCaughtUp = job.catchUp === 'all' && loggedMs - scheduledAtMs > CATCH_UP_WINDOW_MS;
   // If the job forbids overlap, a waiting run would block later ones.
-  if (isCaughtUp && !isOneAtATime(job) && isAtLevel(state, 8))
+  if (isCaughtUp && !forbidsOverlap(job) && isAtLevel(state, 8))
     return isUnbounded ? NEVER_MS : loggedMs + CAUGHT_UP_START_WITHIN_MS;
   if (nextMs === null) return isUnbounded ? NEVER_MS : loggedMs + LONG_WAIT_MS;
   const intervalMs = nextMs - scheduledAtMs;
@@ -45,7 +45,7 @@ export function startByOf(
 
 /** Returns the start deadline of a retry whose backoff ends at `fromMs`, or of a run after a pause. */
 export function retryUntilMs(
-  { state }: Applying,
+  { state }: ApplyContext,
   { uid, job }: JobRow,
   { cause }: Pick<RunRow, 'cause'>,
   fromMs: number,
@@ -63,24 +63,26 @@ function startWithinMs({ startWithinMs }: Pick<Job, 'startWithinMs'>): number {
 export const RESTART_MS = 120_000;
 
 /** Returns a wait's deadline, with an earlier recheck if its node may never return. */
-export function lookUntil(
-  applying: Applying,
+export function waitDeadlines(
+  applying: ApplyContext,
   wait: Pick<WaitRow, 'run' | 'ordinal'>,
   endMs: number,
 ): Pick<WaitRow, 'untilMs' | 'endMs'> {
-  const lookMs = applying.loggedMs + RESTART_MS;
+  const recheckMs = applying.loggedMs + RESTART_MS;
   const mayBeStuck =
-    isAtLevel(applying.state, 9) && lookMs < endMs && (isPart(applying, wait) || isInLine(applying, wait));
-  return mayBeStuck ? { untilMs: lookMs, endMs } : { untilMs: endMs };
+    isAtLevel(applying.state, 9) &&
+    recheckMs < endMs &&
+    (isAllNodesTarget(applying, wait) || isInSerialQueue(applying, wait));
+  return mayBeStuck ? { untilMs: recheckMs, endMs } : { untilMs: endMs };
 }
 
 /** Whether the wait is one target of an all-nodes run, which would never end if that node stayed away. */
-function isPart({ state }: Applying, { run, ordinal }: Pick<WaitRow, 'run' | 'ordinal'>): boolean {
+function isAllNodesTarget({ state }: ApplyContext, { run, ordinal }: Pick<WaitRow, 'run' | 'ordinal'>): boolean {
   const job = ordinal === null ? undefined : jobOfRun(state, run);
-  return job !== undefined && isOnAll(job, state.meta.settings.defaultTargets);
+  return job !== undefined && runsOnAllNodes(job, state.meta.settings.defaultTargets);
 }
 
 /** Whether the run is in a serial queue, where later runs may need other nodes. */
-function isInLine({ state }: Applying, { run, ordinal }: Pick<WaitRow, 'run' | 'ordinal'>): boolean {
+function isInSerialQueue({ state }: ApplyContext, { run, ordinal }: Pick<WaitRow, 'run' | 'ordinal'>): boolean {
   return ordinal === null && runRow(state, run).line !== undefined;
 }

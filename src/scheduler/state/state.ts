@@ -18,7 +18,7 @@ import type { SharedPause } from '../../jobs/pause.ts';
 import type { SharedLimit } from '../../jobs/shared-limit.ts';
 import type { Row, ScanRange, Storage, Write } from '../../store/storage.ts';
 import { checkLevel, isAtLevel, KNOWN_LEVEL } from './feature-level.ts';
-import { type Cell, KeptCells } from './kept-cells.ts';
+import { type Cell, RowCache } from './kept-cells.ts';
 import { decodeRow, encodeRow } from './row-bytes.ts';
 import { keys } from './row-keys.ts';
 import type { MetaRow, StateRow } from './rows.ts';
@@ -65,7 +65,7 @@ export const HASH_KEY = 'hash';
 export class State {
   #storage: Storage;
   readonly #cells = new Map<string, Cell>();
-  readonly #kept = new KeptCells(this.#cells);
+  readonly #cache = new RowCache(this.#cells);
   /** Changed cells, in the order of their first change. */
   #dirty: Cell[] = [];
   /** Cells of flushes in progress, and of flushes that finished during a scan. */
@@ -106,7 +106,7 @@ export class State {
     this.encode();
     this.#storage = storage;
     this.#cells.clear();
-    this.#kept.clear();
+    this.#cache.clear();
     this.#dirty = [];
     this.#flushed = [];
     this.meta = readMeta(storage);
@@ -182,7 +182,7 @@ export class State {
   /** Returns the row hash, which is equal on all servers at the same index. Encodes changed rows first. */
   rowHash(): number {
     this.encode();
-    for (const cell of this.#dirty) this.#settle(cell);
+    for (const cell of this.#dirty) this.#encodeAndHash(cell);
     return this.#rowHash;
   }
 
@@ -218,7 +218,7 @@ export class State {
     const end = Math.min(flush.cells.length, flush.next + rows);
     for (; flush.next < end; flush.next += 1) {
       const cell = flush.cells[flush.next] as Cell;
-      if (cell.isAwaited) this.#carry(cell, flush);
+      if (cell.isAwaited) this.#addToBatch(cell, flush);
     }
     if (end < flush.cells.length) return true;
     this.#encoding = null;
@@ -226,9 +226,9 @@ export class State {
     return false;
   }
 
-  #carry(cell: Cell, { batch }: Flush): void {
+  #addToBatch(cell: Cell, { batch }: Flush): void {
     const { key } = cell;
-    const value = this.#settle(cell);
+    const value = this.#encodeAndHash(cell);
     if (value !== null) batch.push({ type: 'put', key, value });
     else if (cell.isStored) batch.push({ type: 'delete', key });
     cell.isStored = value !== null;
@@ -246,7 +246,7 @@ export class State {
       this.#failure ??= error;
       if (error === null && storage === this.#storage) {
         for (const cell of cells) cell.writing -= 1;
-        this.#tidy();
+        this.#evictClean();
       }
       done(error);
       const last = this.#last;
@@ -297,7 +297,7 @@ export class State {
       return known;
     }
     const cell = this.#load(key);
-    this.#kept.keep(cell);
+    this.#cache.keep(cell);
     return cell;
   }
 
@@ -329,7 +329,7 @@ export class State {
 
   #change(cell: Cell, row: StateRow | null): void {
     // A flush must write the content from when it started.
-    if (cell.isAwaited) this.#carry(cell, this.#encoding as Flush);
+    if (cell.isAwaited) this.#addToBatch(cell, this.#encoding as Flush);
     this.#undo?.push({ cell, row: cell.row, bytes: cell.bytes });
     cell.row = row;
     cell.bytes = undefined;
@@ -339,7 +339,7 @@ export class State {
   }
 
   /** Encodes a dirty row, updates the row hash once per change, and returns the bytes. */
-  #settle(cell: Cell): Uint8Array | null {
+  #encodeAndHash(cell: Cell): Uint8Array | null {
     if (cell.bytes !== undefined) return cell.bytes;
     const row = rowOf(cell);
     const bytes = row === null ? null : encodeRow(row);
@@ -351,11 +351,11 @@ export class State {
   }
 
   /** Evicts clean cells, but never during a scan, which may have read older versions of them from disk. */
-  #tidy(): void {
+  #evictClean(): void {
     if (this.#scans > 0 || this.#flushing > 0) return;
-    for (const cells of this.#flushed) for (const cell of cells) this.#kept.keep(cell);
+    for (const cells of this.#flushed) for (const cell of cells) this.#cache.keep(cell);
     this.#flushed = [];
-    this.#kept.evict();
+    this.#cache.evict();
   }
 }
 

@@ -1,9 +1,9 @@
 /** A job's mutable state, kept apart from its definition. */
-import type { Signed } from '../../jobs/caller.ts';
+import type { Attributed } from '../../jobs/caller.ts';
 import type { JobStatus } from '../../jobs/job.ts';
 import type { Pause } from '../../jobs/pause.ts';
 import type { RunState } from '../../jobs/run.ts';
-import type { Told } from './message-rows.ts';
+import type { NotificationState } from './message-rows.ts';
 
 /** `status/<uid>`: changes with every fire and every ended run. */
 export interface StatusRow {
@@ -48,13 +48,13 @@ export interface StatusRow {
   /** The job's own pause. An ended pause stays until the next scheduled time after it. */
   readonly paused: Pause | null;
   /** Notification state. Since feature level 7. */
-  readonly told: Told | null;
+  readonly told: NotificationState | null;
   /** The time of the job's row in `check/…`. Since feature level 7. */
   readonly checkMs: number | null;
   /** The acknowledgement of the job's current problem. Since feature level 9. */
-  readonly taken: Taken | null;
+  readonly taken: Acknowledgement | null;
   /** Parent runs that have not yet triggered a run, at most one per parent. Since feature level 9. */
-  readonly arrived: readonly Arrival[];
+  readonly arrived: readonly ParentRunEnd[];
   /** Number of scheduled runs, counted only for `max_runs`. Since feature level 9. */
   readonly startedRuns: number;
   /** Set when `apply` has failed for this job (`quarantine.ts`). */
@@ -70,7 +70,7 @@ export interface Quarantine {
 }
 
 /** An operator's acknowledgement. It ends with the job's next success, or at `untilMs`. */
-export interface Taken extends Signed {
+export interface Acknowledgement extends Attributed {
   readonly sinceMs: number;
   readonly untilMs: number;
 }
@@ -113,7 +113,7 @@ export const NEW_STATUS: StatusRow = {
 };
 
 /** A parent's latest run that ended with the required outcome. */
-export interface Arrival {
+export interface ParentRunEnd {
   readonly job: string;
   readonly run: string;
   readonly state: RunState;

@@ -1,14 +1,14 @@
 /** Acknowledges a job's problem, so that other operators see that someone is working on it. */
 import { noSuch } from '../../base/errors.ts';
 import { isSameJson } from '../../base/same-json.ts';
-import { type Applied, type Applying, jobRow, patchStatus, refused, statusRow } from './applying.ts';
+import { type Applied, type ApplyContext, jobRow, patchStatus, refused, statusRow } from './applying.ts';
 import { jobView } from './reader.ts';
 import { keys } from './row-keys.ts';
 import type { NameRow } from './rows.ts';
 
 /** A null `untilMs` clears the acknowledgement. */
-export function takeJob(
-  { state, loggedMs, signature }: Applying,
+export function acknowledgeJob(
+  { state, loggedMs, signature }: ApplyContext,
   { name, untilMs }: { readonly name: string; readonly untilMs: number | null },
 ): Applied {
   const uid = state.get<NameRow>(keys.name(name))?.uid;

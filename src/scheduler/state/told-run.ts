@@ -2,7 +2,7 @@
 import { partsOfRun } from '../../jobs/ids.ts';
 import { isAtLevel } from './feature-level.ts';
 import { isLarge, lastExecutions } from './large-run.ts';
-import type { ToldRun } from './message-rows.ts';
+import type { RunSummary } from './message-rows.ts';
 import { executionsOf, executionView } from './reader.ts';
 import { keys } from './row-keys.ts';
 import type { ExecutionRow, RunRow } from './rows.ts';
@@ -17,10 +17,10 @@ interface Attempts {
   readonly all: readonly ExecutionView[];
 }
 
-export function toldRun(state: State, run: RunRow): ToldRun {
+export function summarizeRun(state: State, run: RunRow): RunSummary {
   const { id, scheduledAtMs, finishedMs } = run;
   const { last, all } = attemptsOf(state, run);
-  const decided = deciding(run, last);
+  const decided = decidingAttempt(run, last);
   const starts = all.flatMap(({ startedMs }) => startedMs ?? []);
   return {
     id,
@@ -33,7 +33,7 @@ export function toldRun(state: State, run: RunRow): ToldRun {
     output: decided?.outputTail ?? '',
     attempts: decided === undefined ? 0 : countOf(all, decided),
     nodes: [...new Set(all.map(({ nodeName }) => nodeName))].slice(0, NODES_MAX),
-    outcome: decided === undefined || decided.finishedMs === null ? null : (decided.state as ToldRun['outcome']),
+    outcome: decided === undefined || decided.finishedMs === null ? null : (decided.state as RunSummary['outcome']),
     signal: decided?.signal ?? null,
     reason: decided?.reason ?? '',
   };
@@ -52,18 +52,18 @@ function attemptsOf(state: State, run: RunRow): Attempts {
     return { last, all: first === undefined ? last : [executionView(run, first), ...last] };
   }
   const all = executionsOf(state, uid, run);
-  return { last: all.filter(({ attempt }, place) => all[place + 1]?.attempt !== attempt + 1), all };
+  return { last: all.filter(({ attempt }, position) => all[position + 1]?.attempt !== attempt + 1), all };
 }
 
 /** Counts a target's attempts except refused ones. For a large run, falls back to the attempt number. */
 function countOf(all: readonly ExecutionView[], last: ExecutionView): number {
-  const place = all.indexOf(last) + 1;
-  if (place < last.attempt) return last.attempt;
-  return all.slice(place - last.attempt, place).filter(({ state }) => state !== 'refused').length;
+  const position = all.indexOf(last) + 1;
+  if (position < last.attempt) return last.attempt;
+  return all.slice(position - last.attempt, position).filter(({ state }) => state !== 'refused').length;
 }
 
 /** Returns the newest unsuccessful attempt, or the newest attempt if all succeeded. */
-function deciding({ state }: RunRow, last: readonly ExecutionView[]): ExecutionView | undefined {
+function decidingAttempt({ state }: RunRow, last: readonly ExecutionView[]): ExecutionView | undefined {
   const bad = last.filter((execution) => execution.state !== 'succeeded');
   const candidates = state === 'succeeded' || bad.length === 0 ? last : bad;
   return candidates.reduce<ExecutionView | undefined>(

@@ -4,98 +4,109 @@
  */
 import type { Happening } from '../../jobs/happening.ts';
 import type { Job } from '../../jobs/job.ts';
-import { type Readers, type Subject, type Wish, wishesFor } from '../../messages/wishes.ts';
-import { type Applying, patchStatus, statusRow } from './applying.ts';
+import {
+  type Audience,
+  matchingSubscriptions,
+  type NotificationSubscription,
+  type Subject,
+} from '../../messages/wishes.ts';
+import { type ApplyContext, patchStatus, statusRow } from './applying.ts';
 import { addCheck } from './checks.ts';
-import { putMessage } from './message-queue.ts';
-import type { News, Told } from './message-rows.ts';
+import { queueNotification } from './message-queue.ts';
+import type { NotificationState, NotifiedEvent } from './message-rows.ts';
 import type { JobRow } from './rows.ts';
 import type { State } from './state.ts';
 
 const PER_HOUR_MAX = 10;
 const HOUR_MS = 3_600_000;
-const NOTHING: Told = { untilMs: 0, counts: {}, failures: 0, isTroubled: false };
+const INITIAL_STATE: NotificationState = { untilMs: 0, counts: {}, failures: 0, isTroubled: false };
 
 /** Stores the subscriptions that the leader's messenger reports. */
-export function noteWishes(state: State, wishes: readonly Wish[]): void {
+export function setSubscriptions(state: State, wishes: readonly NotificationSubscription[]): void {
   const { wishes: _past, ...meta } = state.meta;
   state.meta = wishes.length === 0 ? meta : { ...meta, wishes };
 }
 
 /** A cheap check that rules out most jobs. */
-export function mayBeTold({ meta }: State, { notify }: Job): boolean {
+export function mayHaveSubscribers({ meta }: State, { notify }: Job): boolean {
   return notify !== null || meta.wishes !== undefined;
 }
 
-export function isWanted(state: State, job: Job, happening: Happening): boolean {
-  return mayBeTold(state, job) && readersOf(state, job, { happening }).size > 0;
+export function hasSubscribers(state: State, job: Job, happening: Happening): boolean {
+  return mayHaveSubscribers(state, job) && audiencesOf(state, job, { happening }).size > 0;
 }
 
-function readersOf({ meta }: State, { notify, metadata, ownerEmail }: Job, subject: Subject): ReadonlySet<Readers> {
-  const wishes = wishesFor(meta.wishes ?? [], subject, { labels: metadata ?? {}, ownerEmail, notify });
+function audiencesOf({ meta }: State, { notify, metadata, ownerEmail }: Job, subject: Subject): ReadonlySet<Audience> {
+  const wishes = matchingSubscriptions(meta.wishes ?? [], subject, { labels: metadata ?? {}, ownerEmail, notify });
   return new Set(wishes.map(({ readers }) => readers));
 }
 
-export function toldOf(state: State, uid: string): Told {
-  return statusRow(state, uid).told ?? NOTHING;
+export function notificationStateOf(state: State, uid: string): NotificationState {
+  return statusRow(state, uid).told ?? INITIAL_STATE;
 }
 
-export function patchTold(state: State, uid: string, change: Partial<Told>): void {
-  patchStatus(state, uid, { told: { ...toldOf(state, uid), ...change } });
+export function patchNotificationState(state: State, uid: string, change: Partial<NotificationState>): void {
+  patchStatus(state, uid, { told: { ...notificationStateOf(state, uid), ...change } });
 }
 
 /** Queues a notification for its subscribers. With `isEarly`, only programs are notified. */
-export function tell(
-  applying: Applying,
+export function notifySubscribers(
+  applying: ApplyContext,
   row: JobRow,
-  news: Pick<News, 'happening'> & Partial<News>,
+  event: Pick<NotifiedEvent, 'happening'> & Partial<NotifiedEvent>,
   isEarly = false,
 ): void {
   const { state } = applying;
-  const readers = readersOf(state, row.job, news);
-  const isForPeople = !isEarly && readers.has('people') && hasTurn(applying, row, news.happening);
-  if (isForPeople || readers.has('programs')) put(applying, row, isForPeople ? news : { ...news, isForPrograms: true });
+  const readers = audiencesOf(state, row.job, event);
+  const isForPeople = !isEarly && readers.has('people') && passesThrottle(applying, row, event.happening);
+  if (isForPeople || readers.has('programs'))
+    queueEvent(applying, row, isForPeople ? event : { ...event, isForPrograms: true });
 }
 
-function put(applying: Applying, row: JobRow, news: Pick<News, 'happening'> & Partial<News>): void {
-  putMessage(applying, {
+function queueEvent(
+  applying: ApplyContext,
+  row: JobRow,
+  event: Pick<NotifiedEvent, 'happening'> & Partial<NotifiedEvent>,
+): void {
+  queueNotification(applying, {
     type: 'news',
     uid: row.uid,
     atMs: applying.loggedMs,
-    job: toldJob(row),
+    job: summarizeJob(row),
     nominalMs: null,
     run: null,
     reason: '',
     failures: 0,
     heldBack: 0,
-    ...news,
+    ...event,
   });
 }
 
-export function toldJob({ job, zone }: Pick<JobRow, 'job' | 'zone'>): News['job'] {
+export function summarizeJob({ job, zone }: Pick<JobRow, 'job' | 'zone'>): NotifiedEvent['job'] {
   const { name, displayName, owner, ownerEmail, metadata, notify } = job;
   return { name, displayName, owner, ownerEmail, labels: metadata ?? {}, zone, notify };
 }
 
 /** Counts a notification against the hourly limit; false if it is over. The first excess schedules the summary. */
-function hasTurn(applying: Applying, row: JobRow, happening: Happening): boolean {
+function passesThrottle(applying: ApplyContext, row: JobRow, happening: Happening): boolean {
   const { state, loggedMs } = applying;
   const { uid } = row;
-  sumUp(applying, row);
-  const { untilMs, counts } = toldOf(state, uid);
+  sendSummaries(applying, row);
+  const { untilMs, counts } = notificationStateOf(state, uid);
   const endMs = untilMs === 0 ? loggedMs + HOUR_MS : untilMs;
   const count = (counts[happening] ?? 0) + 1;
-  patchTold(state, uid, { untilMs: endMs, counts: { ...counts, [happening]: count } });
+  patchNotificationState(state, uid, { untilMs: endMs, counts: { ...counts, [happening]: count } });
   if (count === PER_HOUR_MAX + 1) addCheck(state, uid, { what: 'summary', nominalMs: loggedMs, atMs: endMs });
   return count <= PER_HOUR_MAX;
 }
 
 /** Sends the summaries for a throttling hour that has ended. */
-export function sumUp(applying: Applying, row: JobRow): void {
+export function sendSummaries(applying: ApplyContext, row: JobRow): void {
   const { state, loggedMs } = applying;
-  const { untilMs, counts } = toldOf(state, row.uid);
+  const { untilMs, counts } = notificationStateOf(state, row.uid);
   if (untilMs === 0 || untilMs > loggedMs) return;
-  patchTold(state, row.uid, { untilMs: 0, counts: {} });
+  patchNotificationState(state, row.uid, { untilMs: 0, counts: {} });
   for (const [summed, count] of Object.entries(counts) as [Happening, number][])
-    if (count > PER_HOUR_MAX) put(applying, row, { happening: 'summary', summed, heldBack: count - PER_HOUR_MAX });
+    if (count > PER_HOUR_MAX)
+      queueEvent(applying, row, { happening: 'summary', summed, heldBack: count - PER_HOUR_MAX });
 }

@@ -2,42 +2,42 @@
  * Triggers: a parent's run produces one outcome for each child, just as a scheduled time does. They are stored in the
  * child's fire history (`fires.ts`) under the logged time at which the parent's run ended.
  */
-import { heldUntilMs, pausesOf } from '../../jobs/pause.ts';
+import { pausedThroughMs, pausesOf } from '../../jobs/pause.ts';
 import { CAUSE } from '../../jobs/run.ts';
-import { type Applying, statusRow } from './applying.ts';
+import { type ApplyContext, statusRow } from './applying.ts';
 import { isAtLevel } from './feature-level.ts';
-import { appendFire, isAlike, type NewFire } from './fires.ts';
+import { appendFire, canMerge, type NewFire } from './fires.ts';
 import { keys } from './row-keys.ts';
 import type { FireRow, JobRow, RunRow } from './rows.ts';
-import { isScarce } from './spare-room.ts';
+import { isDiskScarce } from './spare-room.ts';
 import type { State } from './state.ts';
 
 export type Decision = Pick<NewFire, 'outcome' | 'reason'>;
 
 /** Decides the outcome of triggering this child now. */
-export function decideTrigger({ state, loggedMs }: Applying, { uid, job }: JobRow, isInTheWay: boolean): Decision {
+export function decideTrigger({ state, loggedMs }: ApplyContext, { uid, job }: JobRow, overlaps: boolean): Decision {
   if (job.disabled) return { outcome: 'skipped', reason: 'disabled' };
   if (isAtLevel(state, 8)) {
     if (loggedMs < (job.startsAtMs ?? 0)) return { outcome: 'skipped', reason: 'not-yet' };
     if (loggedMs > (job.expiresAtMs ?? loggedMs)) return { outcome: 'skipped', reason: 'expired' };
   }
   const pauses = pausesOf(job, statusRow(state, uid).paused, state.pauses);
-  if (heldUntilMs(pauses) >= loggedMs) return { outcome: 'skipped', reason: 'paused' };
+  if (pausedThroughMs(pauses) >= loggedMs) return { outcome: 'skipped', reason: 'paused' };
   if (statusRow(state, uid).quarantine !== null) return { outcome: 'missed', reason: 'quarantined' };
-  if (isInTheWay) return { outcome: 'skipped', reason: 'overlap' };
-  const hasRoom = !isScarce(state) && state.meta.waits < state.meta.settings.pendingRunsMax;
-  return hasRoom ? { outcome: 'open', reason: '' } : { outcome: 'missed', reason: 'shed' };
+  if (overlaps) return { outcome: 'skipped', reason: 'overlap' };
+  const hasCapacity = !isDiskScarce(state) && state.meta.waits < state.meta.settings.pendingRunsMax;
+  return hasCapacity ? { outcome: 'open', reason: '' } : { outcome: 'missed', reason: 'shed' };
 }
 
 /** Records a trigger and returns its time in the fire history. */
-export function recordTrigger(applying: Applying, { uid, generation }: JobRow, decision: Decision): number {
+export function recordTrigger(applying: ApplyContext, { uid, generation }: JobRow, decision: Decision): number {
   const { state, loggedMs, events } = applying;
   const head = newestFire(state, uid);
   // Several parent runs may end in the same ms. A separate row needs a distinct time, and so does a miss, which is
   // notified.
-  const isTold = decision.outcome === 'missed' && isAtLevel(state, 9);
-  const isFolding = !isTold && head !== undefined && isAlike(head, { ...decision, generation });
-  const atMs = Math.max(loggedMs, (head?.lastMs ?? 0) + (isFolding ? 0 : 1));
+  const isNotified = decision.outcome === 'missed' && isAtLevel(state, 9);
+  const isMerging = !isNotified && head !== undefined && canMerge(head, { ...decision, generation });
+  const atMs = Math.max(loggedMs, (head?.lastMs ?? 0) + (isMerging ? 0 : 1));
   appendFire(applying, uid, generation, { firstMs: atMs, lastMs: atMs, count: 1, ...decision, isTrigger: true });
   events.push({ type: 'fired', uid, firstMs: atMs, count: 1, ...decision, isTrigger: true });
   return atMs;
@@ -57,6 +57,6 @@ export function newestFire(state: State, uid: string): FireRow | undefined {
 }
 
 /** Returns the run's time in the fire history, or null if it has none, as for a manual run. */
-export function ledgerTimeOf({ cause, scheduledAtMs, triggeredMs }: RunRow): number | null {
+export function fireTimeOf({ cause, scheduledAtMs, triggeredMs }: RunRow): number | null {
   return cause === CAUSE.schedule ? scheduledAtMs : (triggeredMs ?? null);
 }

@@ -6,8 +6,8 @@
  */
 import { isSameJson } from '../../base/same-json.ts';
 import { type Job, shortJob } from '../../jobs/job.ts';
-import type { Applying } from './applying.ts';
-import type { Mark, VersionRow, VersionsRow } from './audit-rows.ts';
+import type { ApplyContext } from './applying.ts';
+import type { ChangeStamp, VersionRow, VersionsRow } from './audit-rows.ts';
 import { isAtLevel } from './feature-level.ts';
 import { keys } from './row-keys.ts';
 import type { JobRow } from './rows.ts';
@@ -17,7 +17,7 @@ import type { State } from './state.ts';
 const VERSIONS_MAX = 50;
 
 /** Returns the last entry that changed the job, ignoring puts that changed nothing. */
-export function madeBy({ made, modifiedIndex, openedMs, by }: JobRow): Mark {
+export function lastChangeOf({ made, modifiedIndex, openedMs, by }: JobRow): ChangeStamp {
   return made ?? { index: modifiedIndex, atMs: openedMs, ...(by === undefined ? {} : { by }) };
 }
 
@@ -26,22 +26,22 @@ export function isSameJob(left: Job, right: Job): boolean {
 }
 
 /** Stores the old version if `job` differs from it, and otherwise returns the `made` field to carry over. */
-export function keepVersion(applying: Applying, before: JobRow, job: Job): Pick<JobRow, 'made'> {
+export function keepVersion(applying: ApplyContext, before: JobRow, job: Job): Pick<JobRow, 'made'> {
   if (!isAtLevel(applying.state, 8)) return {};
-  if (isSameJob(before.job, job)) return { made: madeBy(before) };
+  if (isSameJob(before.job, job)) return { made: lastChangeOf(before) };
   addVersion(applying.state, before);
   return {};
 }
 
 /** Stores a deleted job's last version. The versions are dropped when the deletion's audit row expires. */
-export function keepDeleted({ state, index, loggedMs, signature }: Applying, before: JobRow): void {
+export function keepDeleted({ state, index, loggedMs, signature }: ApplyContext, before: JobRow): void {
   if (isAtLevel(state, 8)) addVersion(state, before, { index, atMs: loggedMs, ...signature });
 }
 
-function addVersion(state: State, before: JobRow, deleted?: Mark): void {
+function addVersion(state: State, before: JobRow, deleted?: ChangeStamp): void {
   const { name } = before.job;
   const { first, next } = state.get<VersionsRow>(keys.versions(name)) ?? { first: 1, next: 1 };
-  const version = { type: 'version', ...madeBy(before), job: shortJob(before.job) } as const;
+  const version = { type: 'version', ...lastChangeOf(before), job: shortJob(before.job) } as const;
   state.create(keys.version(name, next), deleted === undefined ? version : { ...version, deleted });
   const isFull = next - first >= VERSIONS_MAX;
   if (isFull) state.delete(keys.version(name, first));

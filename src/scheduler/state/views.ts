@@ -1,16 +1,17 @@
 /** Views: the state as presented to the API, which converts them to Dkron-style JSON. Times are in ms. */
-import type { Exceptions } from '../../jobs/reading.ts';
-import type { Caller, Signed } from '../../jobs/caller.ts';
+
+import type { Attributed, Caller } from '../../jobs/caller.ts';
 import type { ExecutionState } from '../../jobs/execution.ts';
 import type { FireOutcome, FireReason } from '../../jobs/fire.ts';
 import type { Job, JobStatus } from '../../jobs/job.ts';
 import type { Label, Pause } from '../../jobs/pause.ts';
-import type { Cause, Lack, LeftOut, RunChange, RunState } from '../../jobs/run.ts';
+import type { ScheduleExceptions } from '../../jobs/reading.ts';
+import type { Cause, NodeShortage, RunOverrides, RunState, SkippedNodes } from '../../jobs/run.ts';
 import type { Units } from '../../jobs/shared-limit.ts';
-import type { Arrival, Quarantine, Taken } from './status-row.ts';
+import type { Acknowledgement, ParentRunEnd, Quarantine } from './status-row.ts';
 
 /** `by`: who changed the job last. */
-export interface JobView extends Signed {
+export interface JobView extends Attributed {
   readonly uid: string;
   readonly job: Job;
   readonly successCount: number;
@@ -28,7 +29,7 @@ export interface JobView extends Signed {
   /** Where `@every` counts from; absent for a job that was deleted. */
   readonly anchorMs?: number;
   /** For previews, which need the job's pinned days. Absent: none, or the job was deleted. */
-  readonly exceptions?: Exceptions;
+  readonly exceptions?: ScheduleExceptions;
   readonly createdMs: number;
   readonly modifiedIndex: number;
   /** The latest scheduled times, if they were missed. `status` does not reflect runs that never started. */
@@ -38,9 +39,9 @@ export interface JobView extends Signed {
   /** For a child: whether its parent can trigger it, and how the parent's last run ended. Absent for a deleted job. */
   readonly parentStatus?: JobStatus | 'disabled' | 'missing';
   /** For a job with several parents: the parent runs collected for its next run. */
-  readonly arrived?: readonly Arrival[];
+  readonly arrived?: readonly ParentRunEnd[];
   /** The acknowledgement, if any. It has expired if its `untilMs` is in the past. */
-  readonly taken?: Taken;
+  readonly taken?: Acknowledgement;
   readonly quarantine?: Quarantine;
   /** For a child: the outcome of its latest triggers, if any are recorded. */
   readonly triggered?: TriggerView;
@@ -57,7 +58,7 @@ export type TriggerView = Pick<FireView, 'firstMs' | 'lastMs' | 'count' | 'outco
 export type MissView = Pick<FireView, 'firstMs' | 'lastMs' | 'count' | 'reason'>;
 
 /** `by`: who requested the run. */
-export interface RunView extends Signed {
+export interface RunView extends Attributed {
   readonly id: string;
   readonly job: string;
   readonly cause: Cause;
@@ -70,10 +71,10 @@ export interface RunView extends Signed {
   /** Dkron's group: logged ms × 10⁶ + ordinal, as decimal text. */
   readonly group: string;
   readonly targets: number;
-  readonly lack?: Lack;
-  readonly leftOut?: LeftOut;
-  readonly change?: RunChange;
-  readonly parents?: readonly Arrival[];
+  readonly lack?: NodeShortage;
+  readonly leftOut?: SkippedNodes;
+  readonly change?: RunOverrides;
+  readonly parents?: readonly ParentRunEnd[];
   /** The run needs parent runs that end at or after this time. */
   readonly needsSinceMs?: number;
   readonly stoppedBy?: Caller;
@@ -143,7 +144,7 @@ export interface FireView {
   /** A backfill for it has succeeded. */
   readonly isMadeUp?: true;
   /** The node shortage at its last missed time, as long as that run is retained. */
-  readonly lack?: Lack;
+  readonly lack?: NodeShortage;
   readonly merged: number;
   readonly index: number;
 }

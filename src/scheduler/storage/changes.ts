@@ -18,40 +18,40 @@ export const NOTHING_CHANGED: Changes = { jobs: [], nodes: false, cluster: false
 /** More changed jobs are reported as 'all'. That is rare, and makes job lists reload everything. */
 export const CHANGED_JOBS_MAX = 20_000;
 
-const OF_JOB = /^(?:job|status|run|execution|fire)\/([^/]+)/;
+const JOB_KEY = /^(?:job|status|run|execution|fire)\/([^/]+)/;
 
 /** Summarises the next flush; `before` is the meta row of the previous one. */
 export function unflushedChanges(state: State, before: MetaRow): Changes {
   const jobs = new Set<string>();
   let nodes = false;
   for (const key of state.unflushedKeys()) {
-    const job = OF_JOB.exec(key)?.[1];
+    const job = JOB_KEY.exec(key)?.[1];
     if (job === undefined) nodes ||= key.startsWith('node/');
     else if (jobs.size <= CHANGED_JOBS_MAX) jobs.add(job);
   }
   return {
-    jobs: namedJobs([...jobs].flatMap((key) => uidFromKey(key) ?? [])),
+    jobs: cappedJobs([...jobs].flatMap((key) => uidFromKey(key) ?? [])),
     nodes,
-    cluster: isOther(before, state.meta),
+    cluster: hasClusterChanged(before, state.meta),
   };
 }
 
 export function joinChanges(left: Changes, right: Changes): Changes {
   const jobs =
-    left.jobs === 'all' || right.jobs === 'all' ? 'all' : namedJobs([...new Set([...left.jobs, ...right.jobs])]);
+    left.jobs === 'all' || right.jobs === 'all' ? 'all' : cappedJobs([...new Set([...left.jobs, ...right.jobs])]);
   return { jobs, nodes: left.nodes || right.nodes, cluster: left.cluster || right.cluster };
 }
 
-export function isNothing({ jobs, nodes, cluster }: Changes): boolean {
+export function hasNoChanges({ jobs, nodes, cluster }: Changes): boolean {
   return jobs.length === 0 && !nodes && !cluster;
 }
 
-function namedJobs(uids: readonly string[]): Changes['jobs'] {
+function cappedJobs(uids: readonly string[]): Changes['jobs'] {
   return uids.length > CHANGED_JOBS_MAX ? 'all' : uids;
 }
 
 /** Compares by identity, since every change creates a new value. */
-function isOther(before: MetaRow, now: MetaRow): boolean {
+function hasClusterChanged(before: MetaRow, now: MetaRow): boolean {
   return CLUSTER_FIELDS.some((field) => before[field] !== now[field]);
 }
 

@@ -11,18 +11,18 @@ import { rateLimited } from '../../base/rate-limited.ts';
 import type { Log } from '../../base/telemetry.ts';
 import { serversOf } from '../../raft/membership.ts';
 import type { Configuration } from '../../raft/raft-protocol.ts';
-import { Comparison, type StateNote, type Verdict } from './comparison.ts';
+import { Comparison, type StateHash, type Verdict } from './comparison.ts';
 
 /** Carries a server's latest hashes to another server. */
 export interface StateNotesFrame {
   readonly type: 'state-notes';
-  readonly notes: readonly StateNote[];
+  readonly notes: readonly StateHash[];
 }
 
 export type ComparisonMessage =
   /** `storage` is the name of the storage that was hashed. */
-  | { readonly type: 'noted'; readonly note: StateNote; readonly storage: string }
-  | { readonly type: 'told'; readonly from: string; readonly notes: readonly StateNote[] }
+  | { readonly type: 'noted'; readonly note: StateHash; readonly storage: string }
+  | { readonly type: 'told'; readonly from: string; readonly notes: readonly StateHash[] }
   | { readonly type: 'marked'; readonly storage: string; readonly why: string; readonly error: string | null };
 
 export interface ComparisonOptions {
@@ -78,9 +78,9 @@ class ComparisonActor implements Actor<ComparisonMessage> {
     this.#followStorage();
     switch (message.type) {
       case 'noted':
-        return this.#noted(message);
+        return this.#onOwnHash(message);
       case 'told':
-        return this.#told(message);
+        return this.#onPeerHashes(message);
       case 'marked':
         return this.#marked(message);
     }
@@ -94,7 +94,7 @@ class ComparisonActor implements Actor<ComparisonMessage> {
     this.#comparison.forgetOwn();
   }
 
-  #noted({ note, storage }: Extract<ComparisonMessage, { type: 'noted' }>): void {
+  #onOwnHash({ note, storage }: Extract<ComparisonMessage, { type: 'noted' }>): void {
     if (storage !== this.#storage) return;
     const others = this.#others();
     this.#comparison.note(note);
@@ -102,13 +102,13 @@ class ComparisonActor implements Actor<ComparisonMessage> {
     for (const server of others) {
       this.#options.toServer(server, { type: 'state-notes', notes: this.#comparison.own });
     }
-    this.#look(others);
+    this.#compare(others);
   }
 
-  #told({ from, notes }: Extract<ComparisonMessage, { type: 'told' }>): void {
+  #onPeerHashes({ from, notes }: Extract<ComparisonMessage, { type: 'told' }>): void {
     if (!this.#others().includes(from)) return;
     this.#comparison.hear(from, notes);
-    this.#look([from]);
+    this.#compare([from]);
   }
 
   #others(): readonly string[] {
@@ -117,7 +117,7 @@ class ComparisonActor implements Actor<ComparisonMessage> {
     return inForce === null ? [] : serversOf(inForce).filter((server) => server !== node);
   }
 
-  #look(servers: readonly string[]): void {
+  #compare(servers: readonly string[]): void {
     const { node, configuration, nameOf } = this.#options;
     for (const server of servers) {
       const found = this.#comparison.compareWith(server);
@@ -130,7 +130,7 @@ class ComparisonActor implements Actor<ComparisonMessage> {
         { peer: nameOf(server), index: found.index },
       );
     }
-    const verdict = this.#comparison.judge(node, configuration() ?? NOBODY);
+    const verdict = this.#comparison.judge(node, configuration() ?? NO_VOTERS);
     if (verdict.type === 'confirmed') this.#isUnconfirmed = false;
     if (verdict.type === 'outvoted') this.#outvoted(verdict);
   }
@@ -159,4 +159,4 @@ class ComparisonActor implements Actor<ComparisonMessage> {
 }
 
 const METRIC = 'carillon_state_comparisons_total';
-const NOBODY = { voters: [], outgoing: [] } as const;
+const NO_VOTERS = { voters: [], outgoing: [] } as const;

@@ -7,7 +7,7 @@
  */
 import { type Electorate, jointVoteResult } from '../../raft/configuration.ts';
 
-export interface StateNote {
+export interface StateHash {
   readonly index: number;
   /** The row hash after this entry is applied. */
   readonly hash: number;
@@ -24,30 +24,30 @@ export type Verdict =
 /** Logged time between two hashes. */
 const EVERY_MS = 10_000;
 /** Hashes kept per server. Servers that lag by fewer than this can be compared. */
-const NOTES_MAX = 8;
+const HASHES_MAX = 8;
 
 /** True for the first entry of each ten seconds of logged time, so all servers choose the same entries. */
-export function isNoted(loggedMsBefore: number, loggedMs: number): boolean {
+export function isHashPoint(loggedMsBefore: number, loggedMs: number): boolean {
   return Math.floor(loggedMs / EVERY_MS) > Math.floor(loggedMsBefore / EVERY_MS);
 }
 
 export class Comparison {
   /** Oldest first. */
-  #own: readonly StateNote[] = [];
-  readonly #others = new Map<string, readonly StateNote[]>();
+  #own: readonly StateHash[] = [];
+  readonly #others = new Map<string, readonly StateHash[]>();
   /** By server: the newest index already compared. */
   readonly #compared = new Map<string, number>();
 
-  get own(): readonly StateNote[] {
+  get own(): readonly StateHash[] {
     return this.#own;
   }
 
-  note(note: StateNote): void {
-    this.#own = [...this.#own, note].slice(-NOTES_MAX);
+  note(note: StateHash): void {
+    this.#own = [...this.#own, note].slice(-HASHES_MAX);
   }
 
-  hear(server: string, notes: readonly StateNote[]): void {
-    this.#others.set(server, notes.slice(-NOTES_MAX));
+  hear(server: string, notes: readonly StateHash[]): void {
+    this.#others.set(server, notes.slice(-HASHES_MAX));
   }
 
   /** Forgets this server's hashes after its state was replaced. */

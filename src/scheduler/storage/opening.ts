@@ -11,11 +11,17 @@ import { CodedError, messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/telemetry.ts';
 import type { StateSource } from '../../raft/log-open.ts';
 import type { Disk } from '../../store/disk.ts';
-import { isDamage } from '../../store/open-error.ts';
+import { isCorruptionError } from '../../store/open-error.ts';
 import type { Storage } from '../../store/storage.ts';
 import { stateMeta } from './snapshot.ts';
-import { beginStateAnew, type OpenedStorage, openStateStorage, pointToState, readStateNames } from './state-names.ts';
-import { findDamage } from './verify.ts';
+import {
+  type OpenedStorage,
+  openStateStorage,
+  pointToState,
+  readStateNames,
+  replaceWithEmptyState,
+} from './state-names.ts';
+import { findCorruption } from './verify.ts';
 
 export interface OpenedState extends OpenedStorage {
   /** The state is empty and replaces an unusable one. */
@@ -30,9 +36,9 @@ export interface OpeningOptions {
 }
 
 /** Throws `directory-unusable` if the state is unusable and cannot be rebuilt. */
-export async function openSoundState({ disk, log, findSource }: OpeningOptions): Promise<OpenedState> {
+export async function openVerifiedState({ disk, log, findSource }: OpeningOptions): Promise<OpenedState> {
   const names = await readStateNames(disk);
-  const { storage, fault } = await openAndLook(disk, names.name);
+  const { storage, fault } = await openAndVerify(disk, names.name);
   if (fault === null) {
     // The state was rebuilt from the log without a snapshot, so the old one can go.
     if (names.kept !== null && stateMeta(storage).index > 0) await pointToState(disk, names.name);
@@ -41,34 +47,34 @@ export async function openSoundState({ disk, log, findSource }: OpeningOptions):
   await storage?.close();
   const found = `the state in ${disk.label}/${names.name} cannot be used: ${fault}`;
   const source = await findSource();
-  if (source === 'nobody') throw nobodyHasIt(found);
-  const begun = await beginStateAnew(disk, names, source === 'log');
+  if (source === 'nobody') throw unrecoverableError(found);
+  const fresh = await replaceWithEmptyState(disk, names, source === 'log');
   const from =
-    begun.kept === null
+    fresh.kept === null
       ? 'Rebuilding it from the local log'
-      : `Rebuilding it from the leader, and ${disk.label}/${begun.kept} is kept until then`;
+      : `Rebuilding it from the leader, and ${disk.label}/${fresh.kept} is kept until then`;
   log.warn(`${found}. ${from}. Check the disk`);
-  await endDistrust(disk);
-  return { ...begun, isAnew: true };
+  await clearDistrust(disk);
+  return { ...fresh, isAnew: true };
 }
 
-type Looked =
+type Verified =
   | { readonly storage: Storage; readonly fault: null }
   | { readonly storage: Storage | null; readonly fault: string };
 
-async function openAndLook(disk: Disk, name: string): Promise<Looked> {
+async function openAndVerify(disk: Disk, name: string): Promise<Verified> {
   const distrust = await whyDistrusted(disk, name);
   if (distrust !== null) return { storage: null, fault: distrust };
   try {
     const { storage } = await openStateStorage(disk);
-    return { storage, fault: await findDamage(disk, name, storage) };
+    return { storage, fault: await findCorruption(disk, name, storage) };
   } catch (error) {
-    if (!isDamage(error)) throw error;
+    if (!isCorruptionError(error)) throw error;
     return { storage: null, fault: messageOf(error) };
   }
 }
 
-function nobodyHasIt(found: string): CodedError {
+function unrecoverableError(found: string): CodedError {
   return new CodedError(
     'directory-unusable',
     `${found}. The log cannot make it anew, since it lacks entries, and no other servers can give it. Look at the disk, and ` +
@@ -90,11 +96,11 @@ export async function whyDistrusted(disk: Disk, name: string): Promise<string | 
   const [distrusted, why = ''] = Buffer.from(noted).toString('utf8').split('\n');
   if (distrusted === name) return why;
   // A stale marker: the process crashed after replacing that state and before clearing the file.
-  await endDistrust(disk);
+  await clearDistrust(disk);
   return null;
 }
 
 /** Clears the marker. This must happen before a snapshot is installed, which may reuse the name. */
-function endDistrust(disk: Disk): Promise<void> {
+function clearDistrust(disk: Disk): Promise<void> {
   return disk.replaceFile(DISTRUST_FILE, new Uint8Array());
 }

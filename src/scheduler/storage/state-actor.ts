@@ -7,15 +7,15 @@ import type { Actor, ActorContext, ActorRef, AskOutcome, Reply } from '../../act
 import { CodedError } from '../../base/errors.ts';
 import { rateLimited } from '../../base/rate-limited.ts';
 import type { Log } from '../../base/telemetry.ts';
-import type { Entry, RaftAnswer, RaftEvent, RaftRequest, Standing } from '../../raft/raft-protocol.ts';
+import type { Entry, RaftAnswer, RaftEvent, RaftRequest, RoleStatus } from '../../raft/raft-protocol.ts';
 import { apply } from '../state/apply.ts';
 import { jobNamed } from '../state/applying.ts';
 import { decodeCommand } from '../state/command.ts';
 import type { StateEvent } from '../state/event.ts';
 import type { State } from '../state/state.ts';
 import { ALL_CHANGED, type Changes } from './changes.ts';
-import { isNoted, type StateNote } from './comparison.ts';
-import { type StoredAnswer, Storing } from './storing.ts';
+import { isHashPoint, type StateHash } from './comparison.ts';
+import { Flusher, type StoredAnswer } from './storing.ts';
 
 export type StateMessage =
   | RaftEvent
@@ -49,7 +49,7 @@ interface Reader {
 }
 
 /** This server's indexes and the current leader, sent after each role change and flush. */
-export interface Progress extends Standing {
+export interface Progress extends RoleStatus {
   readonly type: 'progress';
   /** The commit index known here; never below `appliedIndex`. */
   readonly commitIndex: number;
@@ -90,7 +90,7 @@ export interface StateOptions {
   readonly calls: () => ActorRef<EventsMessage | Progress, unknown>;
   readonly onConfiguration: (message: ConfigurationMessage) => void;
   /** Receives the row hash after certain entries, which are the same on all servers. */
-  readonly onNoted: (note: StateNote) => void;
+  readonly onNoted: (note: StateHash) => void;
   /** Called after each entry; the simulator checks its invariants here. */
   readonly onApplied?: (entry: Entry, events: readonly StateEvent[]) => void;
 }
@@ -124,7 +124,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
   #nextRole: Extract<RaftEvent, { type: 'role' }> | null = null;
   #isContinuing = false;
   #commitIndex: number;
-  readonly #storing: Storing;
+  readonly #storing: Flusher;
   readonly #failureLog: Pick<Log, 'error'>;
   /** Linearizable reads waiting for the next ReadIndex request. */
   #readers: Reader[] = [];
@@ -139,7 +139,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     this.#failureLog = rateLimited(context.log, context.clock, FAILURE_LINES_PER_MINUTE, 'error');
     // Initialise to 0 so that `increase()` sees the first failure.
     context.metrics.count('carillon_internal_errors_total', {}, 0);
-    this.#storing = new Storing({
+    this.#storing = new Flusher({
       state: options.state,
       clock: context.clock,
       flushAfter: (delayMs) => context.after(delayMs, { type: 'flush' }),
@@ -152,10 +152,10 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
   receive(message: StateMessage, reply: Reply<StoredAnswer>): void {
     switch (message.type) {
       case 'await-stored':
-        if (message.isLinearizable === true) return this.#readLinear({ job: null, reply });
+        if (message.isLinearizable === true) return this.#readLinearizable({ job: null, reply });
         return this.#storing.whenStored(this.#options.state.meta.appliedIndex, reply);
       case 'read-job':
-        if (message.isLinearizable) return this.#readLinear({ job: message.name, reply });
+        if (message.isLinearizable) return this.#readLinearizable({ job: message.name, reply });
         // Wait for at least one entry: a server that lost its disk knows no jobs yet.
         return this.#read({ job: message.name, reply }, Math.max(1, this.#options.state.meta.appliedIndex));
       case 'read-index':
@@ -185,7 +185,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
       case 'follow':
         this.#storing.isFollowed = message.isOn;
         // A flush in progress reports when it ends; a second report would make clients reload twice.
-        return this.#storing.isFlushing ? undefined : this.#tellProgress(ALL_CHANGED);
+        return this.#storing.isFlushing ? undefined : this.#publishProgress(ALL_CHANGED);
     }
   }
 
@@ -204,7 +204,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
       this.#queue.length = 0;
       this.#next = 0;
     }
-    this.#tell(events);
+    this.#publish(events);
     this.#storing.flush();
   }
 
@@ -227,7 +227,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
       const { loggedMs } = state.meta;
       const events = apply(state, entry, command);
       // Hashing adds no cost, because the next flush reuses the encoded rows.
-      if (isNoted(loggedMs, state.meta.loggedMs)) onNoted({ index: entry.index, hash: state.rowHash() });
+      if (isHashPoint(loggedMs, state.meta.loggedMs)) onNoted({ index: entry.index, hash: state.rowHash() });
       onApplied?.(entry, events);
       for (const event of events) {
         if (event.type === 'apply-failed') this.#reportFailure(event);
@@ -246,7 +246,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     this.#failureLog.error(`internal error: a change was rolled back${consequence}`, { job, index, command, stack });
   }
 
-  #tell(events: readonly StateEvent[]): void {
+  #publish(events: readonly StateEvent[]): void {
     const before = this.#role;
     const wasLeading = isLeading(before);
     const role = this.#nextRole;
@@ -255,7 +255,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     if (role !== null && (this.#next === this.#queue.length || !isLeading(role))) {
       this.#role = role;
       this.#nextRole = null;
-      this.#tellProgress();
+      this.#publishProgress();
     }
     if (events.length > 0) {
       this.#options.calls().send({ type: 'events', events });
@@ -274,7 +274,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
    * thesis §6.4). A read may only use a ReadIndex requested after it arrived. Reads that arrive during a request share
    * the next one, so only one is in flight.
    */
-  #readLinear(reader: Reader): void {
+  #readLinearizable(reader: Reader): void {
     if (this.#readers.length >= READERS_MAX) return reader.reply({ type: 'unreadable', code: 'overloaded' });
     this.#readers.push(reader);
     this.#askReadIndex();
@@ -321,7 +321,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     this.#storing.flushed(index);
     this.#options.raft().send({ type: 'stored', index: this.#storing.storedIndex });
     // A flush that started before anyone followed changes has no summary.
-    this.#tellProgress(changes ?? ALL_CHANGED);
+    this.#publishProgress(changes ?? ALL_CHANGED);
     if (this.#next < this.#queue.length && !this.#isContinuing) this.#continue();
     this.#storing.flush();
   }
@@ -332,10 +332,10 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     this.#commitIndex = Math.max(this.#commitIndex, index);
     this.#storing.installed(index);
     this.#readBehind();
-    this.#tellProgress(ALL_CHANGED);
+    this.#publishProgress(ALL_CHANGED);
   }
 
-  #tellProgress(changes?: Changes): void {
+  #publishProgress(changes?: Changes): void {
     const { meta } = this.#options.state;
     this.#context.metrics.gauge('carillon_jobs', meta.jobs);
     this.#context.metrics.gauge('carillon_quarantined_jobs', meta.quarantined ?? 0);

@@ -47,7 +47,7 @@ export function pointToState(disk: Disk, name: string): Promise<void> {
 }
 
 /** Replaces a closed state with an empty one. The old one is kept unless the log can rebuild it. */
-export async function beginStateAnew(disk: Disk, old: StateNames, isInLog: boolean): Promise<OpenedStorage> {
+export async function replaceWithEmptyState(disk: Disk, old: StateNames, isInLog: boolean): Promise<OpenedStorage> {
   // If a state is already kept, its successor was still waiting for a snapshot.
   const kept = isInLog ? null : (old.kept ?? old.name);
   let name = FIRST_NAME;

@@ -12,7 +12,7 @@ export type StoredAnswer =
   /** `no-leader` occurs only for linearizable reads. */
   | { readonly type: 'unreadable'; readonly code: 'no-leader' | 'overloaded' };
 
-export interface StoringOptions {
+export interface FlusherOptions {
   readonly state: State;
   readonly clock: Clock;
   /** Schedules a call of `flushDue`. */
@@ -29,8 +29,8 @@ export interface StoringOptions {
  */
 const FLUSH_EVERY_MS = 1_000;
 /** This many dirty rows indicate a burst. Its rows will change again soon, so the flush waits longer. */
-const CROWD_ROWS = 8_000;
-const CROWD_MS = 3_000;
+const BURST_ROWS = 8_000;
+const BURST_FLUSH_MS = 3_000;
 /** This many dirty rows are flushed immediately. */
 const FLUSH_ROWS = 60_000;
 /** Rows encoded per turn: about 5 ms, during which heartbeats wait. */
@@ -40,8 +40,8 @@ const UNFLUSHED_ROWS_MAX = 80_000;
 /** Maximum reads waiting for the disk. If it hangs, abandoned reads also stay until it responds. */
 const WAITING_MAX = 20_000;
 
-export class Storing {
-  readonly #options: StoringOptions;
+export class Flusher {
+  readonly #options: FlusherOptions;
   #storedIndex: number;
   #isFlushing = false;
   #isFlushAsked = false;
@@ -55,7 +55,7 @@ export class Storing {
   /** Waiting reads, sorted by index. */
   readonly #waiting: { readonly index: number; readonly reply: Reply<StoredAnswer> }[] = [];
 
-  constructor(options: StoringOptions) {
+  constructor(options: FlusherOptions) {
     this.#options = options;
     this.#storedIndex = options.state.meta.appliedIndex;
     this.#flushedMeta = options.state.meta;
@@ -79,9 +79,9 @@ export class Storing {
   whenStored(index: number, reply: Reply<StoredAnswer>): void {
     if (index <= this.#storedIndex) return reply({ type: 'stored', index: this.#storedIndex });
     if (this.#waiting.length >= WAITING_MAX) return reply({ type: 'unreadable', code: 'overloaded' });
-    let place = this.#waiting.length;
-    while (place > 0 && (this.#waiting[place - 1]?.index ?? 0) > index) place -= 1;
-    this.#waiting.splice(place, 0, { index, reply });
+    let position = this.#waiting.length;
+    while (position > 0 && (this.#waiting[position - 1]?.index ?? 0) > index) position -= 1;
+    this.#waiting.splice(position, 0, { index, reply });
     this.flush();
   }
 
@@ -97,7 +97,7 @@ export class Storing {
     if (this.#isFlushing || index === this.#storedIndex) return;
     const nowMs = clock.monotonic();
     const isHurried = this.#isHurried || this.#waiting.length > 0 || state.unflushed >= FLUSH_ROWS;
-    const fromMs = this.#flushedMs + (state.unflushed >= CROWD_ROWS ? CROWD_MS : FLUSH_EVERY_MS);
+    const fromMs = this.#flushedMs + (state.unflushed >= BURST_ROWS ? BURST_FLUSH_MS : FLUSH_EVERY_MS);
     if (!isHurried && nowMs < fromMs) {
       if (!this.#isFlushAsked) flushAfter(fromMs - nowMs);
       this.#isFlushAsked = true;

@@ -4,7 +4,7 @@
  */
 import { messageOf } from '../../base/errors.ts';
 import type { Disk } from '../../store/disk.ts';
-import { isDamage } from '../../store/open-error.ts';
+import { isCorruptionError } from '../../store/open-error.ts';
 import type { Storage } from '../../store/storage.ts';
 import { keys } from '../state/row-keys.ts';
 import { HASH_KEY, hashRow, readMeta, readRowHash } from '../state/state.ts';
@@ -14,10 +14,10 @@ const CLEAN_STOP_FILE = 'clean-stop';
 const ROWS_PER_PAGE = 2_000;
 
 /** Returns a description of the corruption, or null if there is none. Call it once, before the state is used. */
-export async function findDamage(disk: Disk, name: string, storage: Storage): Promise<string | null> {
+export async function findCorruption(disk: Disk, name: string, storage: Storage): Promise<string | null> {
   try {
     const noted = await disk.readFile(CLEAN_STOP_FILE);
-    const isClean = noted !== undefined && Buffer.from(noted).toString('utf8') === noteOf(name, storage);
+    const isClean = noted !== undefined && Buffer.from(noted).toString('utf8') === cleanStopRecord(name, storage);
     // Clear the marker, so that a crash from here on forces verification.
     if (noted !== undefined && noted.length > 0) await disk.replaceFile(CLEAN_STOP_FILE, new Uint8Array());
     if (isClean) return null;
@@ -28,17 +28,17 @@ export async function findDamage(disk: Disk, name: string, storage: Storage): Pr
     return (await sumRows(storage)) === rowHash ? null : `its rows do not add up to the hash of entry ${appliedIndex}`;
   } catch (error) {
     // Syntax and type errors come from a meta row that is torn or holds another row's content.
-    if (isDamage(error) || error instanceof SyntaxError || error instanceof TypeError) return messageOf(error);
+    if (isCorruptionError(error) || error instanceof SyntaxError || error instanceof TypeError) return messageOf(error);
     throw error;
   }
 }
 
 /** Call it after the final flush, so that the next start can skip verification. */
-export function noteCleanStop(disk: Disk, name: string, storage: Storage): Promise<void> {
-  return disk.replaceFile(CLEAN_STOP_FILE, Buffer.from(noteOf(name, storage)));
+export function recordCleanStop(disk: Disk, name: string, storage: Storage): Promise<void> {
+  return disk.replaceFile(CLEAN_STOP_FILE, Buffer.from(cleanStopRecord(name, storage)));
 }
 
-function noteOf(name: string, storage: Storage): string {
+function cleanStopRecord(name: string, storage: Storage): string {
   return `${name} ${readMeta(storage).appliedIndex} ${readRowHash(storage)}`;
 }
 

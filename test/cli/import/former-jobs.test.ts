@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { importCrontab } from '../../../src/cli/import/crontab.ts';
-import { type FormerJob, matchFormer } from '../../../src/cli/import/former-jobs.ts';
+import { matchPrevious, type PreviousJob } from '../../../src/cli/import/former-jobs.ts';
 
 const read = (text: string, source = 'web1') => importCrontab(text, { zone: 'UTC', hasUsers: false, source });
 
-function filesOf(text: string, source?: string): readonly FormerJob[] {
+function filesOf(text: string, source?: string): readonly PreviousJob[] {
   return read(text, source).jobs.map(({ document }) => ({ file: `jobs/${document.name}.yaml`, document }));
 }
 
-function match(text: string, former: readonly FormerJob[], source?: string) {
-  const { jobs, gone, taken } = matchFormer(read(text, source), former);
-  const names = (files: readonly FormerJob[]) => files.map(({ document }) => document['name']);
+function match(text: string, former: readonly PreviousJob[], source?: string) {
+  const { jobs, gone, taken } = matchPrevious(read(text, source), former);
+  const names = (files: readonly PreviousJob[]) => files.map(({ document }) => document['name']);
   return { names: jobs.map(({ document }) => document.name), gone: names(gone), taken: names(taken) };
 }
 

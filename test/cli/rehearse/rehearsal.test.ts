@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import {
   type Rehearsed,
   rehearse,
-  type Script,
-  type ScriptedJob,
-  type ScriptedNode,
+  type Scenario,
+  type ScenarioJob,
+  type ScenarioNode,
 } from '../../../src/cli/rehearse/rehearsal.ts';
 import { createIntlZones } from '../../../src/jobs/intl-zones.ts';
 import { fullJob, type Job } from '../../../src/jobs/job.ts';
@@ -17,12 +17,12 @@ const HOUR_MS = 60 * MINUTE_MS;
 /** In Berlin the clocks show an hour more. */
 const FROM_MS = Date.UTC(2026, 0, 5, 10, 30);
 
-function job(name: string, changes: Partial<Job> = {}, paused: ScriptedJob['paused'] = null): ScriptedJob {
+function job(name: string, changes: Partial<Job> = {}, paused: ScenarioJob['paused'] = null): ScenarioJob {
   const plain = { name, schedule: '0 * * * *', timezone: 'Europe/Berlin', executor: 'shell', targets: 1 };
   return { job: fullJob({ ...plain, ...changes }), createdMs: FROM_MS - 90_500, paused };
 }
 
-function node(name: string, changes: Partial<ScriptedNode> = {}): ScriptedNode {
+function node(name: string, changes: Partial<ScenarioNode> = {}): ScenarioNode {
   return {
     node: `id-${name}`,
     name,
@@ -36,7 +36,7 @@ function node(name: string, changes: Partial<ScriptedNode> = {}): ScriptedNode {
 }
 
 /** Three hours in which each run takes ten minutes. */
-function play(changes: Partial<Script>): Rehearsed {
+function play(changes: Partial<Scenario>): Rehearsed {
   return rehearse({
     fromMs: FROM_MS,
     untilMs: FROM_MS + 3 * HOUR_MS,

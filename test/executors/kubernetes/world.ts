@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { OWNER } from '../../../src/executors/clients/container-labels.ts';
+import { OWNER_VARIABLE } from '../../../src/executors/clients/container-labels.ts';
 import { RemoteWorkExecutor, removeByClient } from '../../../src/executors/clients/remote-work-executor.ts';
 import type { Task } from '../../../src/executors/executor.ts';
 import type { Json } from '../../../src/jobs/job.ts';
@@ -36,7 +36,7 @@ export class KubernetesWorld {
   }
 
   newNode(cluster = 'one', environment: Readonly<Record<string, string>> = {}): RemoteWorkExecutor {
-    const clients = newClients({ [OWNER]: `${cluster}/node /data`, ...environment });
+    const clients = newClients({ [OWNER_VARIABLE]: `${cluster}/node /data`, ...environment });
     const node = new RemoteWorkExecutor({ clients, remove: removeByClient(clients), livesElsewhere: true });
     this.#nodes.push(node);
     return node;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Json } from '../../../src/jobs/job.ts';
-import { hiddenSecrets, plainSecrets, withoutPlainSecrets } from '../../../src/jobs/secrets/plain-secrets.ts';
+import { maskedSecrets, plainSecrets, withoutPlainSecrets } from '../../../src/jobs/secrets/plain-secrets.ts';
 
 const CASES: readonly (readonly [string, Json, Json, readonly string[]])[] = [
   ['c.saslPassword', 'x', '***', ['c.saslPassword']],
@@ -63,7 +63,7 @@ test('names of secrets are known in their usual forms, and others are left alone
 test('a job that was read without its secrets is told from one that has them', () => {
   const shown = { DB_PASSWORD: 'x', URL: 'https://me:pw@host' };
 
-  assert.deepEqual(hiddenSecrets('env', shown), []);
-  assert.deepEqual(hiddenSecrets('c.command', 'curl "https://host/?a=1&token=x"'), []);
-  assert.deepEqual(hiddenSecrets('env', withoutPlainSecrets('env', shown)), ['env.DB_PASSWORD', 'env.URL']);
+  assert.deepEqual(maskedSecrets('env', shown), []);
+  assert.deepEqual(maskedSecrets('c.command', 'curl "https://host/?a=1&token=x"'), []);
+  assert.deepEqual(maskedSecrets('env', withoutPlainSecrets('env', shown)), ['env.DB_PASSWORD', 'env.URL']);
 });

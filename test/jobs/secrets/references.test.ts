@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ExecutorConfig } from '../../../src/jobs/options/option-reader.ts';
-import { fillText, keptAsText, secretNames, withSecrets } from '../../../src/jobs/secrets/references.ts';
+import { escapeReferences, fillText, secretNames, withSecrets } from '../../../src/jobs/secrets/references.ts';
 import { readVariables } from '../../../src/jobs/variables.ts';
 
 const VALUES: Readonly<Record<string, string>> = { pw: 'a"b@c/d', 'x.y-z_1': '1,B=2' };
@@ -32,7 +32,7 @@ test('a text of a stranger is kept as it is, whatever it names', () => {
     ...['secret:pw', ' $secret:pw\n', 'a <secret:pw> $<secret:pw>', '{"a": ["secret:pw", "<secret:pw>"], "b": 1.0}'],
     ...['"secret:pw"', '["{\\"c\\":\\"secret:pw\\"}"]', 'none', ''],
   ].map(written);
-  for (const text of texts) assert.equal(fillText(keptAsText(text), fill), text);
+  for (const text of texts) assert.equal(fillText(escapeReferences(text), fill), text);
 });
 
 test('a secret fits into where it stands: a string of JSON, the password in an address', () => {
@@ -79,5 +79,5 @@ test('the input of a function names secrets at any depth', () => {
 test('a megabyte of dollar signs is read once, not once for each sign', () => {
   const signs = '$'.repeat(1_000_000);
 
-  assert.equal(keptAsText(`${signs} \${secret:a}`), `${signs} $\${secret:a}`);
+  assert.equal(escapeReferences(`${signs} \${secret:a}`), `${signs} $\${secret:a}`);
 });
